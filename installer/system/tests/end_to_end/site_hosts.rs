@@ -47,6 +47,7 @@ fn obstacles_on_the_hosts_of_others_are_found_before_a_change_and_their_remedies
 
     // The remedies, as the findings say them.
     lab.on("master-1", "echo enabled=0 >>/etc/yum.repos.d/gone.repo");
+    lab.set("access", "firewall", "external");
     let etcd = lab.address(101);
     lab.on(
         "agent-1",
@@ -58,8 +59,9 @@ fn obstacles_on_the_hosts_of_others_are_found_before_a_change_and_their_remedies
     );
     let run = lab.apply().exit(0);
     assert_eq!(run.totals(), [2, 0, 0, 0, 0], "{run}");
+    run.assert_check("unit-files", "agent-1", &["existing drop-in", "http-proxy.conf"]);
     let own = |event: &&serde_json::Value| event["type"] == "check" && event["name"] != "kernel-modules";
-    assert_eq!(run.events.iter().find(own), None, "no finding is left");
+    assert_eq!(run.events.iter().filter(own).count(), 1, "no other finding is left: {run}");
     mesosphere::assert_replaced(&lab);
     lab.on("agent-1", "docker network create --driver calico --ipam-driver calico databases");
     lab.run("verify", &[]).exit(0);
