@@ -14,6 +14,8 @@ use model::diagnostic::{Spanned, commas};
 
 /// Unlike a TCP reset, this lets the checks distinguish a filtered port from a stopped service.
 const REJECT: &str = "reject with icmpx type admin-prohibited";
+/// Older versions of nft do not accept `icmpx` in a rule that matches an IPv4 address.
+const REJECT_IPV4: &str = "reject with icmp type admin-prohibited";
 const ESTABLISHED: &str = "ct state established,related accept";
 
 /// Adds the rules and the addresses to all hosts with the firewall. Equal files are shared.
@@ -99,7 +101,7 @@ fn input(host: &ClusterHost, own: &[FilteredPort<'_>]) -> Vec<String> {
 fn rejection(port: &FilteredPort<'_>) -> String {
     match port.binds_one_address {
         // The role's set stands for the host's own address, so that hosts can share the rules.
-        true => format!("ip daddr @role_{} {} {REJECT}", port.role.name, matching(port)),
+        true => format!("ip daddr @role_{} {} {REJECT_IPV4}", port.role.name, matching(port)),
         false => format!("{} {REJECT}", matching(port)),
     }
 }
@@ -107,7 +109,7 @@ fn rejection(port: &FilteredPort<'_>) -> String {
 /// Rejects connections to `ports` on the other hosts, which would take them for the agent's own.
 fn outbound<'a>(host: &ClusterHost, ports: impl Iterator<Item = &'a FilteredPort<'a>>) -> Vec<String> {
     let rule = |port: &FilteredPort<'_>| {
-        let reject = if port.protocol == Protocol::Tcp { "reject with tcp reset" } else { REJECT };
+        let reject = if port.protocol == Protocol::Tcp { "reject with tcp reset" } else { REJECT_IPV4 };
         format!("ip daddr @role_{} {} {reject}", port.role.name, matching(port))
     };
     let own = has_nat(host).then(|| format!("ip daddr {} accept", host.address));
