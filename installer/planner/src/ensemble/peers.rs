@@ -39,10 +39,11 @@ impl Peers {
                 members.healthy.insert(desired.host.clone(), checks(unit));
             }
         }
+        let has_services = desired.units.iter().any(|unit| Some(&unit.name) != desired.firewall_unit());
         let votes = |unit: &&ManagedUnit| unit.leaves_last.is_some_and(|last| last.preparation.is_some());
         for unit in desired.left.iter().filter(votes) {
             let members = self.0.entry(unit.name.clone()).or_default();
-            (members.last, members.is_last_sure) = (checks(unit), desired.units.is_empty());
+            (members.last, members.is_last_sure) = (checks(unit), !has_services);
         }
     }
 
