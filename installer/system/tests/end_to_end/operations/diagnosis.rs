@@ -32,7 +32,8 @@ pub(super) fn a_full_disk_is_named(lab: &Lab) {
     assert!(!plan.events.iter().any(is_needless), "what needs ZooKeeper cannot recover");
     let status = run("status").exit(1);
     let services = status.host("master-1")["services"].as_array().unwrap();
-    assert!(services[0]["log"].to_string().contains("No space left"), "{status}");
+    let zookeeper = services.iter().find(|service| service["name"] == "zookeeper.service").unwrap();
+    assert!(zookeeper["log"].to_string().contains("No space left"), "{status}");
     assert!(services.iter().all(|service| service["healthy"] == false || service["log"].is_null()));
     let procedure = Procedure::of("a-full-disk").until(lab, "du -a");
     on_disk("rm filler; mount -o remount,size=1500m .");
