@@ -1,5 +1,5 @@
 //! Every inventory that users start from has the settings of `init`, except for the differences listed here. The tests of
-//! Vagrant and of the quick start, and the acceptance run, list their own.
+//! Vagrant and of the quick start list their own.
 
 use std::path::Path;
 use std::process::Command;

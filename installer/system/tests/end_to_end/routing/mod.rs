@@ -78,7 +78,7 @@ fn launch(lab: &Lab, name: &str, options: &[&str]) -> Run {
         "constraints": [["hostname", "UNIQUE"]], "ipAddress": {"groups": ["public"]}});
     let file = lab.path("app.json");
     fs_err::write(&file, app.to_string()).unwrap();
-    lab.apps("launch", &[&[file.as_str()], options].concat())
+    lab.apps("launch", &[&["--file", file.as_str()], options].concat())
 }
 
 /// Waits until the office machine reaches exactly `count` tasks, and returns their addresses.
