@@ -74,7 +74,9 @@ def candidates(tree: Tree, pools: list[Network] | None) -> Iterator[tuple[str, b
     pools = list(model.pools(tree)) if pools is None else pools
     for pool in pools:
         yield from ((str(one), False) for network in pool.subnets(new_prefix=26) if network not in blocks for one in network)
-    for network, block in blocks.items():
+    # A concurrent call may have created a block for this host, and not have claimed it yet.
+    own = f"host:{socket.gethostname()}"
+    for network, block in sorted(blocks.items(), key=lambda entry: entry[1]["affinity"] != own):
         if any(map(network.subnet_of, pools)):
             yield from ((str(network[place]), True) for place in block["unallocated"])
 
