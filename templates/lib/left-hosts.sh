@@ -1,14 +1,24 @@
 # shellcheck shell=bash disable=SC2154 # the library and the scripts' inputs set these variables
 # Hosts that have left Calico, as an etcd member sees them. $RETIRED_HOSTS are in the inventory, and are neither agents nor nodes.
 
-# still_runs ADDRESS [PORT]: whether the host has an agent on Mesos' default port, or is up and connected to this local port.
+# still_runs ADDRESS [PORT...]: whether the host has an agent on Mesos' default port, or is up and connected to one of these local ports.
 # BIRD is not probed: a second connection from a peer's address resets its BGP session.
 still_runs() {
-    local error
-    # shellcheck disable=SC2016 # the inner shell expands it
-    error=$(LC_ALL=C timeout 4 bash -c ': <>"/dev/tcp/$0/5051"' "$1" 2>&1) && return
-    # The connections of a dead host stay listed for minutes.
-    [[ $error == *refused* && -n ${2-} && $(ss -tn state established "sport = :$2" dst "$1") == *"$1"* ]]
+    local error port
+    error=$(connect_once "$1" 5051) && return
+    for port in "${@:2}"; do
+        [[ -n $port && $(ss -tn state established "sport = :$port" dst "$1") == *"$1"* ]] || continue
+        # The connections of a dead host stay listed for minutes, and firewalld's rejection looks like a dead host.
+        [[ $error == *refused* ]] || connect_once "$1" 22 >/dev/null
+        return
+    done
+    return 1
+}
+
+# connect_once ADDRESS PORT: prints the error if the connection fails.
+connect_once() {
+    # shellcheck disable=SC2016 # the inner shell expands them
+    LC_ALL=C timeout 3 bash -c ': <>"/dev/tcp/$0/$1"' "$1" "$2" 2>&1
 }
 
 # former_hosts LINES: prints `NAME ADDRESS` for those of `left_records` that this cluster has had. Other nodes may share its etcd.
