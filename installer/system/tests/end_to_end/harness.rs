@@ -7,6 +7,7 @@ use std::process::{Child, ChildStdout, Command, Output, Stdio};
 use camino::{Utf8Path, Utf8PathBuf};
 use serde_json::Value;
 
+use system::defaults::differences_from_init;
 use system::packages::{packages, release, shared};
 use system::subnet::Subnet;
 use testkit::eventually::{LIMIT, eventually};
@@ -59,7 +60,15 @@ impl Lab {
             .extend(["hosts", "ssh", "packages"].map(|key| (key.to_owned(), own.remove(key).unwrap())));
         lab.inventory["vars"].as_table_mut().unwrap().extend(own["vars"].as_table().unwrap().clone());
         lab.set("cluster", "release", release());
+        lab.assert_differs_from_init_by(&[]);
         lab
+    }
+
+    /// Checks that these settings and etcd's timeouts are the only differences from `init`'s inventory.
+    #[track_caller]
+    pub(crate) fn assert_differs_from_init_by(&self, settings: &[&str]) {
+        let tuning = ["vars.etcd_election_timeout = 3000", "vars.etcd_heartbeat_interval = 300"];
+        assert_eq!(differences_from_init(&self.inventory), [&tuning, settings].concat());
     }
 
     /// Boots masters and agents, with the inventory of `lab up`: no secrets, no TLS, no Docker. That is for tests whose subject

@@ -10,6 +10,10 @@ pub(super) fn first_apply(lab: &mut Lab) {
     lab.set_roles("agent-1", &[&DEFAULT_AGENT[..], &["marathon-lb"]].concat());
     // Either agent can just take all tasks, whatever machine the lab is on.
     lab.set("vars", "mesos_agent_resources", toml::toml! { cpus = 3 mem = 8192 });
+    lab.assert_differs_from_init_by(&[
+        "vars.mesos_agent_resources.cpus = 3",
+        "vars.mesos_agent_resources.mem = 8192",
+    ]);
     assert_eq!(lab.apply().exit(0).totals(), [3, 0, 0, 0, 0]);
 }
 
