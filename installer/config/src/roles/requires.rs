@@ -31,6 +31,9 @@ pub struct Requirement {
     /// The consequence of a violation.
     #[serde(default)]
     pub level: Severity,
+    /// Whether a violation is only a warning without `[rollout] strict`.
+    #[serde(default)]
+    pub strict_only: bool,
     /// Whether `verify` and `status` also report this check. A violation then makes `verify` fail, unless the level is
     /// `warn`.
     #[serde(default)]
@@ -192,6 +195,9 @@ pub struct LastingFile {
     /// file when its first peers are added.
     #[serde(default)]
     pub only_with_peers: bool,
+    /// Whether the requirement also applies if only one host has the role.
+    #[serde(default)]
+    pub even_alone: bool,
 }
 
 /// What a role's requirement checks on a host.

@@ -116,7 +116,9 @@ impl Place {
             format!("{verb}\t{size}\t0640\tnobody\troot\t1\t{path}\n{content}")
         };
         let input: String = records.iter().map(record).collect();
-        let script = format!("{ENTER}\n{ON_DISK}\n{FILES}");
+        let script = format!("{ENTER}\n{ON_DISK}\n{FILES}")
+            .replace("/sys/fs/selinux/enforce", self.path("enforce").as_str())
+            .replace("/proc/self/attr/current", self.path("context").as_str());
         judged(&self.run(&script, &[self.path("state").as_str(), "now"], &input))
     }
 
@@ -646,6 +648,19 @@ fn the_version_locks_of_dnf5_count() {
         let said = text(&place.run(&script, &[], "").stdout);
         assert_eq!(said.contains("contradicts the version lock"), is_refused, "{package}: {said}");
     }
+}
+
+#[test]
+fn a_file_gets_no_label_while_selinux_has_no_policy() {
+    let place = Place::new();
+    place.users_directory();
+    place.program("matchpathcon", "echo u:r:etc_t:s0");
+    place.program("chcon", "exit 1");
+    place.write("enforce", "0");
+    place.write("context", "u:r:unconfined_t:s0\0");
+    assert!(place.files(&[("write", "user/file", "text")]).unwrap_err().contains("SELinux label"));
+    place.write("context", "kernel\0");
+    assert_eq!(place.files(&[("write", "user/file", "text")]), Ok(()));
 }
 
 #[test]

@@ -231,7 +231,9 @@ fn cap_per_host(mut problems: Vec<Problem>) -> Vec<Problem> {
 /// - the removal of network policy groups that are in use
 /// - an unfinished restore
 pub fn run_lasting(input: &Input<'_>) -> Vec<Finding> {
-    run_some(input, |requirement| requirement.lasting_file.is_some(), &["policy", "unfinished-restore"])
+    // A change that only strict mode refuses can have been made, so it must be possible to undo it.
+    let is_lasting = |it: &Requirement| it.lasting_file.is_some() && !it.strict_only;
+    run_some(input, is_lasting, &["policy", "unfinished-restore"])
 }
 
 /// Runs the checks that are common to all commands that change hosts. If `with_update` is set, also reports hosts that

@@ -92,6 +92,9 @@ fn judge(input: &Input<'_>, subject: &Subject<'_>, role: &Role, requirement: &Re
             About::LastingFile(file) => problems.extend(lasting(input, subject, role, file).map(problem)),
         }
     }
+    if requirement.strict_only && !input.cluster.rollout.strict {
+        problems.iter_mut().for_each(|problem| problem.level = Level::Warned);
+    }
     problems
 }
 
@@ -228,10 +231,10 @@ fn majority_of(
 /// between its members. Members restart one at a time, so members with the change would have to communicate with
 /// members without it.
 fn lasting(input: &Input<'_>, subject: &Subject<'_>, role: &Role, file: &LastingFile) -> Option<String> {
-    let LastingFile { path, unit, means, only_with_peers, value } = file;
+    let LastingFile { path, unit, means, only_with_peers, even_alone, value } = file;
     let is_alone = input.cluster.with_role(role.name.as_str()).nth(1).is_none()
         || *only_with_peers && !membership::has_peers(input, role);
-    if is_alone || !subject.facts.is_running(unit) {
+    if is_alone && !even_alone || !subject.facts.is_running(unit) {
         return None;
     }
     let (wanted, there) = (subject.desired.files.get(path), subject.facts.files.get(path));

@@ -19,6 +19,9 @@ for group in $(findmnt -nlt cgroup -o TARGET | grep -v systemd); do umount -l "$
 mkdir /etc/fapolicyd && systemd-run -q --unit=fapolicyd sleep infinity
 modules=/lib/modules/$(uname -r) && mkdir -p "$modules" && echo kernel/xt_set.ko: >"$modules/modules.dep"
 mount -o remount,rw /sys && mkdir -p /sys/fs/selinux/booleans && echo '1 1' >/sys/fs/selinux/booleans/secure_mode_insmod
+echo '::1 localhost6 # localhost' >/etc/hosts && : >/etc/resolv.conf
+echo 1024 65535 >/proc/sys/net/ipv4/ip_local_port_range && echo 8080,30000-31499 >/proc/sys/net/ipv4/ip_local_reserved_ports
+echo 'DefaultEnvironment="HTTP_PROXY=http://127.0.0.1:9" no_proxy=localhost' >>/etc/systemd/system.conf
 [ ! -d /sys/module ] || mount -t tmpfs none /sys/module"#;
 
 /// A module stream that is not enabled, with the package of [`Lab::foreign_package`].
@@ -43,7 +46,9 @@ fn settings_of_hardened_hosts_are_found_before_a_change() {
 
     // The stand-ins need neither control groups nor an executable /tmp.
     lab.set("cluster", "release", "0.28");
-    let packages = ["calico-mesos", "calicoctl", "etcd", "mesos", "net-modules", "zookeeper"];
+    lab.set_roles("master-1", &["zookeeper", "etcd", "mesos-master", "marathon"]);
+    lab.set("vars", "marathon_options", toml::toml! { mesos_user = "apps" });
+    let packages = ["calico-mesos", "calicoctl", "etcd", "marathon", "mesos", "net-modules", "zookeeper"];
     lab.set("packages", "provided", packages.to_vec());
     lab.set("tls", "mode", "generate");
     let (real, floating) = (lab.address(102), lab.address(202));
@@ -69,6 +74,10 @@ fn settings_of_hardened_hosts_are_found_before_a_change() {
         ("executables", "agent-1", "/var/cache is mounted with `noexec`"),
         ("executables", "agent-1", "fapolicyd prevents"),
         ("kernel-modules", "agent-1", "secure_mode_insmod"),
+        ("localhost", "agent-1", "127.0.0.1 localhost"),
+        ("task-user", "agent-1", "`apps`"),
+        ("ephemeral-ports", "agent-1", "31500-32000"),
+        ("task-proxy", "agent-1", "/etc/systemd/system.conf"),
     ] {
         run.assert_check(check, host, &[seen]);
     }
@@ -79,10 +88,19 @@ fn settings_of_hardened_hosts_are_found_before_a_change() {
     );
     lab.on("master-1", "echo 'allow perm=any all : dir=/usr/local/libexec/calico-mesos-install/' >/etc/fapolicyd/compiled.rules");
     lab.set("vars", "zookeeper_java_options", vec!["-Dcom.redhat.fips=false"]);
-    let run = lab.run("validate", &["--hosts", "--limit", "master-1"]);
-    for check in ["fips", "audit", "cloud-init", "executables"] {
+    assert_pass(&lab, "master-1", &["fips", "audit", "cloud-init", "executables"]);
+
+    lab.on("agent-1", "echo 127.0.0.1 localhost >>/etc/hosts && useradd apps");
+    lab.on("agent-1", "echo 31000-32000 >/proc/sys/net/ipv4/ip_local_reserved_ports");
+    lab.set("vars", "mesos_agent_environment", toml::toml! { no_proxy = "localhost,127.0.0.1,.mesos" });
+    assert_pass(&lab, "agent-1", &["localhost", "task-user", "ephemeral-ports", "task-proxy"]);
+}
+
+fn assert_pass(lab: &Lab, host: &str, checks: &[&str]) {
+    let run = lab.run("validate", &["--hosts", "--limit", host]);
+    for check in checks {
         assert!(
-            run.events.iter().any(|event| event["name"] == check && event["ok"] == true),
+            run.events.iter().any(|event| event["name"] == *check && event["ok"] == true),
             "{check}: {run}"
         );
     }

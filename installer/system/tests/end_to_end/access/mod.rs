@@ -71,6 +71,15 @@ fn endpoints_need_a_credential(lab: &mut Lab) {
     for path in ["machine/down", "master/machine/up", "maintenance/schedule", "observe", "logging/toggle"] {
         assert_eq!(status(path, "-d ''"), "403", "{path}");
     }
+    // The stub has neither quotas nor ACLs.
+    if system::packages::release() != "lab" {
+        let cpus = json!({"name": "cpus", "type": "SCALAR", "scalar": {"value": 1000}});
+        let quota = json!({"role": "batch", "guarantee": [cpus]});
+        for (principal, expected) in [("agent", "403"), ("framework", "409")] {
+            let password = secret(lab, &format!("mesos_{principal}_secret"));
+            assert_eq!(status("quota", &format!("-u {principal}:{password} -d '{quota}'")), expected);
+        }
+    }
     // Growing from one master reads these two.
     assert_eq!(status("quota", &format!("-u framework:{}", secret(lab, "mesos_framework_secret"))), "200");
     assert_eq!(status("maintenance/status", ""), "200");
