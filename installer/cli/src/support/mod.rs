@@ -8,6 +8,7 @@ pub(crate) mod dash;
 mod data;
 pub(crate) mod defaults;
 pub(crate) mod diagnostics;
+pub(crate) mod dns_refresh;
 pub(crate) mod drain;
 pub(crate) mod examples;
 mod exit;
