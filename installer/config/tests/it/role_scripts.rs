@@ -14,6 +14,7 @@ mod locale;
 mod marathon;
 mod programs;
 mod proxies;
+mod reservations;
 mod resolvers;
 mod watchdog;
 

@@ -83,6 +83,14 @@ fn a_certificate_allows_what_its_host_needs_until_the_host_leaves() {
     // The next run corrects this change by others.
     lab.asked_by_member("/v2/auth/enable -X DELETE");
     lab.run("verify", &[]).exit(1).assert_check("foreign-keys-refused", "agent-1", &[]);
+    // Users would lock every host out of an etcd that ignores client certificates.
+    let require_certificates = |value: bool| {
+        let edit = format!("sed -i '/^ETCD_CLIENT_CERT_AUTH=/s/=.*/={value}/' /etc/etcd/etcd.conf");
+        lab.on("master-1", &format!("{edit} && systemctl restart etcd"));
+    };
+    require_certificates(false);
+    lab.apply().exit(4).assert_check("etcd-users", "master-1", &["host_rights = false"]);
+    require_certificates(true);
 
     // A certificate that is replaced is worth nothing.
     lab.on("agent-1", "cp -r /etc/calico/tls /root/old");

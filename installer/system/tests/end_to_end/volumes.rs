@@ -17,11 +17,13 @@ const DIRECTORY: &str = "readlink /proc/$(pgrep -nxf 'sleep 360002')/cwd/data";
 const RECOVERED: &str = "/var/lib/mesos/volumes/recovered";
 
 impl Lab {
-    /// Gives the running Marathon another role, which the masters take only at an election.
+    /// Gives the running Marathon a role if it has none, which the masters take only at an election.
     pub(crate) fn give_marathon_a_role(&mut self, role: &str) {
         let options = self.inventory["vars"].get("marathon_options").and_then(toml::Value::as_table);
         let mut options = options.cloned().unwrap_or_default();
-        options.insert("mesos_role".to_owned(), role.into());
+        if options.insert("mesos_role".to_owned(), role.into()).is_some() {
+            return;
+        }
         self.set("vars", "marathon_options", options);
         self.apply().exit(0).assert_check(
             "marathon-framework",
@@ -119,7 +121,8 @@ fn a_lost_task_keeps_its_volume(lab: &Lab, born: &str) {
     assert_ne!(lab.on("agent-1", BORN), born, "Marathon replaces it");
 
     let volume = lost["localVolumes"][0]["persistenceId"].as_str().unwrap();
-    let directory = format!("/var/lib/mesos/volumes/roles/db/{volume}");
+    let role = lab.inventory["vars"]["marathon_options"]["mesos_role"].as_str().unwrap();
+    let directory = format!("/var/lib/mesos/volumes/roles/{role}/{volume}");
     lab.run("verify", &[]).exit(0).assert_check("volumes-in-use", "agent-1", &[&directory]);
     lab.run("status", &[]).exit(0).assert_check("volumes-in-use", "agent-1", &[&directory]);
     assert_eq!(lab.on("agent-1", &format!("cat '{directory}/born'")), born);

@@ -1,0 +1,54 @@
+//! Changes of variables that a running cluster does not survive.
+
+use super::{Bench, INVENTORY};
+use deploy::host::memory::MemoryHost;
+use facts::FactsQuery;
+use planner::checks;
+
+/// A cluster whose first master runs with one table of variables, and is planned with another.
+fn changed(masters: u8, before: &str, after: &str) -> Bench {
+    let hosts = format!(r#""m{{1..{masters}}}", address = "10.0.0.{{1..{masters}}}""#);
+    let inventory = INVENTORY.replace(r#""m1", address = "10.0.0.1""#, &hosts);
+    let [old, mut new] = [before, after].map(|vars| Bench::with(&format!("{inventory}[vars]\n{vars}")));
+    let host = MemoryHost::settled(&old.desired[0], "t", [10, 0, 0, 1].into());
+    *new.facts("m1") = host.facts(&FactsQuery::about(&new.desired[0]));
+    new
+}
+
+fn finding(bench: &Bench) -> Option<String> {
+    bench.findings().lines().find(|line| line.contains(" live-changes m1: ")).map(str::to_owned)
+}
+
+#[test]
+fn strict_mode_refuses_them_and_a_rollback_can_undo_them() {
+    for (masters, before, after, shown) in [
+        (1, "", "marathon_zk_path = '/new'", "to /new:"),
+        (1, "marathon_options.mesos_role = 'old'", "marathon_options.mesos_role = 'new'", "to new:"),
+        (1, "", "zookeeper_log_dir = '/new'", "to /new:"),
+        (1, "zookeeper_log_dir = '/old'", "", "to /var/lib/zookeeper:"),
+        (1, "", "etcd_client_port = 2389", "to 2389:"),
+        (3, "", "zookeeper_client_port = 2182", "to 2182/mesos:"),
+        (3, "", "mesos_zk_path = '/new'", "to 2181/new:"),
+    ] {
+        let mut bench = changed(masters, before, after);
+        for (is_strict, level) in [(false, "warn"), (true, "fail")] {
+            bench.cluster.rollout.strict = is_strict;
+            let found = finding(&bench).unwrap_or_default();
+            assert!(found.starts_with(level) && found.contains(shown), "{after}: {found}");
+        }
+        assert!(checks::run_lasting(&bench.input(&bench.plans())).is_empty(), "{after}");
+        bench.facts("m1").units.clear();
+        assert_eq!(finding(&bench), None, "a stopped service: {after}");
+    }
+}
+
+#[test]
+fn other_changes_of_the_same_files_pass() {
+    for after in [
+        "zookeeper_client_port = 2182",
+        "zookeeper_tick_time = 3000",
+        "marathon_options.mesos_role = 'first'",
+    ] {
+        assert_eq!(finding(&changed(1, "", after)), None, "{after}");
+    }
+}
