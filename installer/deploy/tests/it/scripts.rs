@@ -651,6 +651,7 @@ fn the_version_locks_of_dnf5_count() {
 }
 
 #[test]
+#[ignore = "needs root"]
 fn a_file_gets_no_label_while_selinux_has_no_policy() {
     let place = Place::new();
     place.users_directory();

@@ -10,6 +10,7 @@ fn reserved(name: &str, value: &[u8]) -> Vec<u8> {
 }
 
 #[test]
+#[ignore = "needs python3"]
 fn resources_must_cover_the_reservations() {
     let place = Place::new();
     place.make("mesos/meta/resources");

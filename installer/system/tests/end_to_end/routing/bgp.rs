@@ -28,7 +28,7 @@ fn await_sessions(lab: &Lab, expected: [&str; 2]) {
 }
 
 fn mesh(lab: &Lab) -> String {
-    lab.on("agent-1", &format!("{CALICOCTL} bgp node-mesh"))
+    lab.on("agent-1", &format!("{CALICOCTL} bgp node-mesh 2>/dev/null"))
 }
 
 pub(super) fn the_racks_peer_with_their_router(lab: &mut Lab) {
