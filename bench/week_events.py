@@ -112,9 +112,9 @@ class Week:
         self._change("apply")
 
     def remove_agent(self) -> None:
-        """Removes the agent with the most web tasks, other than the database's."""
+        """Removes an agent other than the database's: of those with a client, the one with the most web tasks."""
         cluster = self.cluster
-        name = max(sorted({*cluster.hosts("agent")} - {*cluster.agents_of("db")}), key=cluster.agents_of("web").count)
+        name = max(sorted({*cluster.agents_of("client")} - {*cluster.agents_of("db")}), key=cluster.agents_of("web").count)
         [host] = [host for host in cluster.inventory["hosts"] if host["name"] == name]
         host["roles"] = []
         self._change("apply")

@@ -133,7 +133,9 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
         .map(|ended| format!("{}, which kills tasks: {}", ended.why, listed(facts, ended.listed_by)));
     let reason = reasons.collect::<Vec<_>>().join("; ");
     let ends = |step: &Step| ended.iter().any(|ended| restarts(step, ended.by) || stops(step, ended.by));
-    let first = steps.iter().position(ends);
+    // Until they have moved, the tasks of a departing host need its other services too, such as DNS.
+    let departs = |step: &Step| is_stopped && matches!(step.action, Action::Stop(_));
+    let first = steps.iter().position(|step| ends(step) || departs(step));
     let drain = Action::Drain(Drain { unit: unit.name.clone(), procedure: Payload::new(procedure) });
     steps.insert(first.unwrap_or(steps.len()), Step::new(drain, reason));
     if !own {

@@ -57,3 +57,10 @@ fn a_departing_agent_keeps_its_user_and_records_while_another_is_added() {
         assert!(begun.iter().all(|step| !step.contains("former-agents")), "{begun:?}");
     }
 }
+
+#[test]
+fn a_departing_agent_keeps_its_dns_until_its_tasks_have_moved() {
+    let life = Life::new(&[MASTER, AGENT, &["agent", "task-dns"]]);
+    let begun = apply(&life, life.site.cluster(&[(1, MASTER), (2, AGENT), (3, NONE)]), &[]).begun;
+    assert_order(&begun, &["m3: move the tasks", "m3: stop and disable mesos-dns"]);
+}
