@@ -1,5 +1,7 @@
 require "digest"
+require "rubygems/package"
 require "shellwords"
+require "stringio"
 require "tempfile"
 
 # Provisions from inside the first machine, for people who have only Vagrant.
@@ -7,6 +9,19 @@ module CalicoMesosInstall
   class Guest
     # The files that are needed to compile the tool.
     SOURCES = %w[Cargo.toml Cargo.lock LICENSE inventory.example.toml installer roles templates specs].freeze
+
+    # SOURCES as one tar archive, since uploading them file by file takes minutes. The names of test snapshots are too long for it.
+    def self.source_archive(checkout)
+      names = Dir.glob(SOURCES.flat_map { |source| [source, "#{source}/**/*"] }, File::FNM_DOTMATCH, base: checkout)
+      archive = StringIO.new("".b)
+      Gem::Package::TarWriter.new(archive) do |tar|
+        names.grep_v(%r{/snapshots/}).each do |name|
+          file = File.join(checkout, name)
+          tar.add_file(name, 0o644) { |entry| entry.write(File.binread(file)) } if File.file?(file)
+        end
+      end
+      archive.string
+    end
 
     def initialize(provisioner)
       @provisioner = provisioner
@@ -76,7 +91,8 @@ module CalicoMesosInstall
         @tool = NAME
         install(package)
       else
-        SOURCES.each { |path| upload(CHECKOUT.join(path), "source/#{path}") }
+        write("source.tar", Guest.source_archive(CHECKOUT.to_s))
+        on("mkdir -p source && tar --extract --touch --file=source.tar --directory=source")
         on("cd source && cargo build --release --locked && cp target/release/#{NAME} ..")
       end
     end
@@ -148,7 +164,7 @@ module CalicoMesosInstall
     end
 
     def write(name, text)
-      file = Tempfile.new(name)
+      file = Tempfile.new(name, binmode: true)
       file.write(text)
       file.close
       upload(file.path, name)

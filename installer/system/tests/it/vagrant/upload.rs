@@ -29,13 +29,13 @@ fn compiled_files() -> BTreeSet<PathBuf> {
 #[test]
 fn every_file_that_the_tool_embeds_is_uploaded() {
     let directory = tempfile::tempdir().unwrap();
-    let script = ["-r./guest", "-e", "puts CalicoMesosInstall::Guest::SOURCES"];
-    let uploaded = text(&apart("ruby", &directory).args(script).output().unwrap());
+    let script = r#"ruby -r./guest -e 'print CalicoMesosInstall::Guest.source_archive("..")' | tar --list"#;
+    let uploaded = text(&apart("sh", &directory).args(["-c", script]).output().unwrap());
 
     let mut files = compiled_files();
     for embedded in ["LICENSE", "roles/agent.toml"] {
         assert!(files.contains(Path::new(embedded)), "the compiler's records do not list {embedded}");
     }
-    files.retain(|file| !uploaded.lines().any(|source| file.starts_with(source)));
+    files.retain(|file| !uploaded.lines().any(|name| Path::new(name).starts_with(file)));
     assert!(files.is_empty(), "add these to SOURCES in vagrant/guest.rb: {files:?}");
 }
