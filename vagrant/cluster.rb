@@ -33,9 +33,9 @@ class Cluster
     "calico-mesos-#{Digest::SHA256.hexdigest(Settings.folder.to_s)[0, 8]}-"
   end
 
-  # The memory of a machine in MB. The first one needs more if it compiles Mesos.
+  # The memory of a machine in MB. The first one needs more if it compiles Mesos or the tool.
   def memory(machine, provider)
-    builds = machine == machines.first && settings.builder(provider) == :guest
+    builds = machine == machines.first && (settings.builder(provider) == :guest || settings.guest_compiles_tool?(provider))
     builds ? [machine.memory, settings.build_memory].max : machine.memory
   end
 

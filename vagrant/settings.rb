@@ -69,6 +69,13 @@ class Settings
     from_guest? && distro_of(provider) ? :guest : :host
   end
 
+  # Whether the first machine provisions, and gets the tool neither as a binary nor as a package.
+  def guest_compiles_tool?(provider)
+    return false if !from_guest? || tool_file || builder(provider) == :host
+
+    packages.empty? || packages_folder.glob("#{release_of(provider).first}/*/*/calico-mesos-install-[0-9]*.rpm").empty?
+  end
+
   # The folder of the packages on this computer, existing or to be built.
   def packages_folder
     Pathname.new(packages.empty? ? "../dist" : packages).expand_path(__dir__)
@@ -100,7 +107,7 @@ class Settings
     refuse(:distro, "expected one of #{data('distros').join(', ')}") unless data("distros").include?(distro)
     refuse(:tool, "no such executable file") unless tool.empty? || program?(tool)
     refuse(:lxc_distro, "expected one of #{data('distros').join(', ')}") unless ["", *data("distros")].include?(lxc_distro)
-    return if !from_guest? || tool_for_guest?(provider)
+    return unless guest_compiles_tool?(provider) && [nil, "debian12", "el7"].include?(distro_of(provider))
 
     refuse(:tool, "this box cannot compile the tool; set it to a binary that runs on the box, " \
                   "or set CLUSTER_PACKAGES to a directory with the calico-mesos-install package")
@@ -112,13 +119,6 @@ class Settings
 
   def file
     self.class.folder.join("settings.json")
-  end
-
-  # Whether the first machine gets the tool as a binary or a package, or has a Rust that can compile it.
-  def tool_for_guest?(provider)
-    return true if tool_file || builder(provider) == :host || ![nil, "debian12", "el7"].include?(distro_of(provider))
-
-    !packages.empty? && packages_folder.glob("#{release_of(provider).first}/*/*/calico-mesos-install-[0-9]*.rpm").any?
   end
 
   # An empty variable selects the default in the Vagrantfile.

@@ -50,6 +50,13 @@ fn a_mac_runs_nothing_itself_and_its_first_machine_gets_the_memory_to_build() {
         up(&tempfile::tempdir().unwrap(), MAC, &[]),
         "boots master-1 192.168.61.101 4096\nboots agent-1 192.168.61.102 2048\nboots agent-2 192.168.61.103 2048\n"
     );
+    // With packages that lack the tool's own, it still compiles the tool.
+    let directory = tempfile::tempdir().unwrap();
+    let packages = directory.path().join("dist");
+    fs_err::create_dir_all(packages.join("0.28/el8/x86_64")).unwrap();
+    fs_err::write(packages.join("0.28/el8/x86_64/build.json"), "{}").unwrap();
+    let said = up(&directory, MAC, &[("CLUSTER_PACKAGES", packages.to_str().unwrap())]);
+    assert!(said.contains("boots master-1 192.168.61.101 4096\n"), "{said}");
     refused(MAC, &[("CLUSTER_PROVISION_FROM", "host")], &["the tool runs on Linux only"]);
     refused(MAC, &[("CLUSTER_DISTRO", "el7")], &["this box cannot compile the tool"]);
 }
