@@ -6,6 +6,7 @@ import contextlib
 import dataclasses
 import json
 import pathlib
+import re
 import sys
 import tomllib
 from collections.abc import Iterator
@@ -15,12 +16,14 @@ from by_hand import Installation
 from hosts import Host, ssh
 from shell import ROOT, Failed, call, seconds
 from tools import WORK, Ours, Pyinfra, profile
-from workloads import BY_HAND, FIRST, FLOOR, FLOORS, NOTE, NOTHING, SECURE, TASKS
+from workloads import BY_HAND, FIRST, FLOOR, FLOORS, INIT, NOTE, NOTHING, SECURE, TASKS
 
 MASTERS, AGENTS = 3, 7
 RECEIPT = "cat /var/lib/calico-mesos-install/receipt.json"
 # Short runs vary most.
 REPETITIONS = 5
+# The settings of `init` that the workload with TLS and secrets leaves at their defaults.
+BEYOND_SECURE = r"(?m)^(firewall|from|strict|mesos_hardening|mesos_dns_\w+) = .*\n"
 # Creates an image for tasks from calico-node, which every agent has.
 IMAGE = """docker export calico-node | docker import - bench"""
 
@@ -79,17 +82,19 @@ class Cluster:
                 for _ in range(REPETITIONS):
                     self.apply(NOTHING, changed=0)
                     self.floor(NOTHING, hosts)
-                    self.change()
-                    self.apply(NOTE, changed=len(hosts))
+                    self.apply_change()
                     self.floor(NOTE, hosts)
                 if self.rival and number == 0:
                     self.compare(self.rival, hosts)
                 if number == 0:
                     self.with_tasks(hosts)
         with self.booted("--like-init") as hosts:
-            call(*self.bed.command("apply", "--yes"))
-            call(*self.bed.command("verify"))
-            self.repeat(SECURE, hosts)
+            whole = self.bed.inventory.read_text()
+            for workload, text in {SECURE: re.sub(BEYOND_SECURE, "", whole), INIT: whole}.items():
+                self.bed.inventory.write_text(text)
+                call(*self.bed.command("apply", "--yes"))
+                call(*self.bed.command("verify"))
+                self.repeat(workload, hosts)
         return {"masters": MASTERS, "agents": AGENTS, "seconds": self.seconds, "profiles": self.profiles, "programs": self.programs}
 
     def repeat(self, workload: str, hosts: list[Host]) -> None:
@@ -139,6 +144,10 @@ class Cluster:
     def change(self) -> None:
         self.edit(f"bench_note = {self.note}\n", f"bench_note = {self.note + 1}\n")
         self.note += 1
+
+    def apply_change(self) -> None:
+        self.change()
+        self.apply(NOTE, changed=MASTERS + AGENTS)
 
     def keep(self, workload: str, name: str, took: float) -> None:
         print(f"cluster, {workload}, {name}: {took:.2f} s", file=sys.stderr)

@@ -17,7 +17,7 @@ def inventory_of(count):
     tables = [f'[[hosts]]\nname = "{role}-{{{before + 1}..{before + number}}}"\naddress = "10.64.{network}.{{1..{number}}}"\n'
               f'roles = ["{role}"]\n' for network, (role, before, number) in enumerate(hosts)]
     return (f'[cluster]\nname = "light"\nrelease = "lab"\ncontainerizers = ["mesos", "docker"]\n'
-            f'[packages]\nprovided = {json.dumps(sorted(packages))}\n' + "".join(tables))
+            f'[access]\nfirewall = "nftables"\n[packages]\nprovided = {json.dumps(sorted(packages))}\n' + "".join(tables))
 
 
 def stages(tool, scale, folder, count):

@@ -6,13 +6,14 @@ from statistics import median
 from typing import Any
 
 from tools import Ours, Pyinfra
-from workloads import ADDED, ALONE, BY_HAND, CUT, FIRST, FLOOR, LATENCY, NOTE, NOTHING, SECURE, TASKS, VALUE
+from workloads import ADDED, ALONE, BY_HAND, CUT, FIRST, FLOOR, INIT, LATENCY, NOTE, NOTHING, SECURE, TASKS, VALUE
 
 Target = collections.namedtuple("Target", "what unit limit measured")
 
 
 def cluster(figures: dict[str, Any]) -> Iterator[Target]:
     for workload, other, unit, limit in ((NOTHING, FLOOR, "× `ssh true`", 2.5), (SECURE, FLOOR, "× `ssh true`", 3.2),
+                                         (INIT, FLOOR, "× `ssh true`", None),
                                          (TASKS, FLOOR, "× `ssh true`", None), (NOTE, FLOOR, "× `ssh true`", 3.6),
                                          (NOTE, Pyinfra.name, "× pyinfra", 0.5), (FIRST, BY_HAND, "× the steps of `explain`", 1.25),
                                          (FIRST, FLOOR, "× (scp + dnf)", None)):
