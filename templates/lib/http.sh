@@ -23,12 +23,16 @@ http_ask() {
         IFS= read -r -N 1000000000 response
         printf %s "$response"
     )
-    while IFS=$'\r' read -r -u "$from" -t "$timeout" line || { [ $? -le 128 ] || kill $!; false; }; do
-        [ -n "$line" ] || { http_status=$status && break; }
-        [[ -n $status || ! $line =~ ^HTTP/[0-9.]+\ ([0-9]+) ]] || status=${BASH_REMATCH[1]}
-    done
+    # A timeout makes `read` poll before each byte. Only the first byte needs one: curl has its own, and the other branch prints
+    # a complete response.
+    if read -r -u "$from" -t "$timeout" -N 1 response || { [ $? -le 128 ] || kill $!; false; }; then
+        IFS=$' \r' read -r -u "$from" line status _
+        [[ $response$line == HTTP/* && $status == [0-9][0-9][0-9] ]] && while IFS=$'\r' read -r -u "$from" line; do
+            [ -n "$line" ] || { http_status=$status && break; }
+        done
+    fi
     if [ -n "$http_status" ]; then
-        IFS= read -r -u "$from" -t "$timeout" -N 1000000000 http_body || [ $? -le 128 ] || { http_status='' http_body='' && kill $!; }
+        IFS= read -r -u "$from" -N 1000000000 http_body || :
         # Removing a pattern that does not match would take several seconds for 100 kB in bash 4.
         [[ ${http_body: -1} != $'\n' ]] || http_body=${http_body:0:-1}
     fi

@@ -4,8 +4,8 @@
 #   $1  a delay in seconds
 #   $2  `all` to include the receipt and everything that it lists, otherwise `only`
 #   $3  the size in bytes of the requests on standard input, one record per fact:
-#         package NAME | unit NAME | file PATH DIGEST | block PATH DIGEST | label TYPE PATH | module NAME | sysctl KEY
-#         flags DIR | data DIR | address ADDRESS | ports PORT|PORT…
+#         package NAME | unit NAME | block PATH DIGEST | label TYPE PATH | module NAME | sysctl KEY
+#         files PATH… | digests LINE…, the expected output of sha256sum for these files | flags DIR | data DIR | address ADDRESS | ports PORT|PORT…
 #   $4  the size of the queries that follow the requests
 #   $5  the script that runs the queries (questions.sh)
 [ "$1" = 0 ] || sleep "$1"
@@ -51,7 +51,8 @@ machine() {
 }
 
 # add KIND NAME: adds a name to $all_KIND, unless it is already listed.
-all_package='' all_unit='' all_file='' all_block='' all_label='' all_data='' directories='' address='' expected=$newline
+all_package='' all_unit='' all_file='' all_block='' all_label='' all_data='' directories='' address='' expected=''
+expected_blocks=$newline
 add() {
     eval "case \$newline\$all_$1 in *\"\$newline\$2\$newline\"*) ;; *) all_$1=\$all_$1\$2\$newline ;; esac"
 }
@@ -86,8 +87,9 @@ for entry in $(head -c "$3"); do
     set -- $entry
     IFS=$newline
     case $1 in
-    file) expected="$expected$3  $2$newline" all_file=$all_file$2$newline ;;
-    block) expected="$expected$3  $2$newline" && add "$1" "$2" ;;
+    files) shift && all_file="$*$newline" ;;
+    digests) shift && expected="$*" ;;
+    block) expected_blocks="$expected_blocks$3  $2$newline" && add "$1" "$2" ;;
     module | sysctl) "$1" "$2" ;;
     flags) files flag-file "$2" ;;
     data)
@@ -117,9 +119,9 @@ if [ "$extent" = all ]; then
         flush "receipt$tab="
         base64 -w0 <"$state/receipt.json"
         echo
-        # The inventory may no longer contain what an earlier run installed.
+        # The inventory may no longer contain what an earlier run installed. grep skips the requested files faster than `add`.
         last_run=$state/receipt.json
-        for entry in $(named "$state/receipt.json"); do
+        for entry in $(printf '    "%s": "\n' $all_file | grep -avF -f - "$state/receipt.json" | named -); do
             case $entry in
             role"$tab"*) roles="$roles ${entry#*"$tab"}" ;;
             unconfirmed) last_run=$state/runs ;;
@@ -130,6 +132,7 @@ if [ "$extent" = all ]; then
 fi
 # Even root cannot write to a read-only file system or an immutable file.
 [ "$extent" != all ] || for path in /usr/ "$state/" "$cache/" $all_block $all_file; do
+    [ -w "$path" ] && [ -w "${path%/*}/" ] && continue
     folder=${path%/*}
     until [ -d "$folder/" ]; do folder=${folder%/*}; done
     if [ ! -w "$folder/" ] || { [ -f "$path" ] && [ ! -L "$path" ] && [ ! -w "$path" ]; }; then record read-only "$path"; fi
@@ -140,11 +143,18 @@ done
 # The block can list every host in the cluster, so return it only if it differs from the expected one.
 for path in $all_block; do
     digest=$(block_of "$path" 2>/dev/null | sha256sum)
-    case $expected in
+    case $expected_blocks in
     *"$newline${digest%% *}  $path$newline"*) record same-block "$path" ;;
     *) ! grep -qsx '# BEGIN calico-mesos-install' "$path" || records="${records}block$tab$path$tab=$(block_of "$path" | base64 -w0)$newline" ;;
     esac
 done
+
+# Hash only regular files under 16 MiB. A symlink is replaced anyway, and a local user may have planted a file that takes forever
+# to read.
+regular='' digests=''
+[ -z "$all_file" ] || regular=$(exec find $all_file -maxdepth 0 -type f -size -16384k 2>/dev/null)
+[ -z "$regular" ] || digests=$(exec timeout 60 sha256sum -- $regular 2>/dev/null)
+[ $? -ne 124 ] || { echo 'reading the managed files timed out after 60s: check the disk' >&2; exit 1; }
 
 # Convert the output of other programs to records. An unreadable rpm database must not look like an empty one.
 flush
@@ -163,35 +173,33 @@ flush
     requires='[requires\t%{=NAME}\t%{REQUIRENAME}\t%{REQUIREFLAGS:depflags}\t%{REQUIREVERSION}\n]'
     contents='package-contents\t%{NAME}\t[%{FILEDIGESTS}]\n'
     [ -z "$all_package" ] || rpm -q --qf "$package$contents$requires" $all_package 2>&1
-} 2>/dev/null | sed -n -e '/^\(above\|stat\|package\|package-contents\)\t/p' \
+    [ -z "$digests" ] || printf 'digest\t%s\n' $digests
+} 2>/dev/null | sed -n -e '/^\(above\|stat\|package\|package-contents\)\t/{p;d}' \
+    -e '/^requires\t/{s/\t *= *\t/\t/p;d}' \
+    -e '/^digest\t/{s/  /\t/p;d}' \
+    -e '/^cached\t/{s/\tregular[a-z ]*\t/\t/;T;s|/.*/||p;d}' \
     -e 's|^ *\([0-9]\+\) \+\([0-9]\+\) \+\([0-9-]\+\) \+\([0-9-]\+\) \(/[ -~]*\) [0-9]\+% \(/[ -~]*\)$|free\t\1\t\6\nspace\t\1\t\2\t\3\t\4\t\5|p' \
     -e 's/^[0-9]*: \([!-~]*\)  *inet6\{0,1\} \([!-~]*\) .*/network\t\1\t\2/p' \
-    -e 's/^cached\tregular[a-z ]*\t\([0-9]*\)\t.*\//cached\t\1\t/p' \
-    -e 's/^error: /fault\t/p' \
-    -e 's/^\(requires\t[^\t]*\t[^\t]*\)\t *= *\t/\1\t/p'
+    -e 's/^error: /fault\t/p'
 
-# Hash only regular files under 16 MiB. A symlink is replaced anyway, and a local user may have planted a file that takes forever
-# to read.
-regular='' digests=''
-[ -z "$all_file" ] || regular=$(exec find $all_file -maxdepth 0 -type f -size -16384k 2>/dev/null)
-[ -z "$regular" ] || digests=$(exec timeout 60 sha256sum -- $regular 2>/dev/null)
-[ $? -ne 124 ] || { echo 'reading the managed files timed out after 60s: check the disk' >&2; exit 1; }
+# Return the requested files that differ. Both lists have the same order, but missing files have no digest.
 small=''
+set -- $expected
 for line in $digests; do
+    [ "$line" != "${1-}" ] || { shift && continue; }
     path=${line#*  }
-    record digest "${line%% *}" "$path"
-    case $expected in
-    *"$newline$line$newline"*) ;;
-    *"  $path$newline"*)
-        small=${small:-$newline$(exec find $regular -maxdepth 0 -size -257k 2>/dev/null)$newline}
-        case $small in
-        *"$newline$path$newline"*)
-            # The owner of the directory may have replaced the file by a link since the check.
-            flush "content$tab$path$tab="
-            dd if="$path" iflag=nofollow,nonblock,fullblock bs=262144 count=1 2>/dev/null | base64 -w0
-            echo
-            ;;
-        esac
+    while [ $# -gt 0 ] && [ "${1#*  }" != "$path" ]; do shift; done
+    [ $# -gt 0 ] || break
+    wanted=$1
+    shift
+    [ "$line" != "$wanted" ] || continue
+    small=${small:-$newline$(exec find $regular -maxdepth 0 -size -257k 2>/dev/null)$newline}
+    case $small in
+    *"$newline$path$newline"*)
+        # The owner of the directory may have replaced the file by a link since the check.
+        flush "content$tab$path$tab="
+        dd if="$path" iflag=nofollow,nonblock,fullblock bs=262144 count=1 2>/dev/null | base64 -w0
+        echo
         ;;
     esac
 done

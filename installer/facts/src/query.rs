@@ -10,7 +10,7 @@ use config::shell::{HOLD, called_once, joined};
 use model::{Digest, HostPath, PackageName, PortRange, UnitName};
 use transport::Command;
 
-use super::questions::escaped;
+use super::questions::{Functions, escaped};
 use super::{Nonce, Question, ZONE_SCRIPT, questions, records};
 
 const ENVIRONMENT: &str = include_str!("environment.sh");
@@ -135,7 +135,7 @@ impl FactsQuery {
         let limit = LIMIT + self.pause + Question::longest(&probes).max(SCRIPT_LIMIT);
         Command::script(&SCRIPT, [pause.as_str(), extent])
             .args([records.len().to_string(), questions.len().to_string()])
-            .arg(questions::ASK.as_str())
+            .arg(if questions.is_empty() { "" } else { questions::ASK.as_str() })
             .stdin(format!("{nonce}\n{records}{questions}"))
             .limit(limit)
             .long_answer()
@@ -150,9 +150,15 @@ impl FactsQuery {
         for unit in self.units() {
             let _ = writeln!(text, "unit\t{unit}");
         }
-        for (path, digest) in &self.files {
-            let digest = digest.map_or_else(|| "-".to_owned(), |digest| digest.to_string());
-            let _ = writeln!(text, "file\t{path}\t{digest}");
+        if !self.files.is_empty() {
+            // The shell splits one long record much faster than it collects many short ones.
+            let (mut paths, mut digests) = (String::new(), String::new());
+            for (path, digest) in &self.files {
+                let digest = digest.map_or_else(|| "-".to_owned(), |digest| digest.to_string());
+                let _ = write!(paths, "\t{path}");
+                let _ = write!(digests, "\t{digest}  {path}");
+            }
+            let _ = writeln!(text, "files{paths}\ndigests{digests}");
         }
         for path in &self.flag_folders {
             let _ = writeln!(text, "flags\t{path}");
@@ -182,16 +188,18 @@ impl FactsQuery {
         });
         let of_settings = self.settings.iter().map(|setting| &*setting.read);
         let scripts = of_probes.chain(of_settings).chain(self.facts.iter().map(|fact| &*fact.script));
-        let mut text = shared_records(scripts) + &Question::records(probes);
+        let mut functions = Functions::default();
+        let mut text = shared_records(scripts) + &Question::records(probes, &mut functions);
         let limit = SCRIPT_LIMIT.as_secs();
         for setting in &self.settings {
-            let script = setting.script(&setting.read);
+            let script = setting.script(functions.take_from(&setting.read));
             let _ = writeln!(text, "setting\t{}\t{limit}\t{}", setting.name, escaped(script.as_bytes()));
         }
         for HostFact { name, script, .. } in &self.facts {
+            let script = functions.take_from(script);
             let _ = writeln!(text, "value\t{name}\t{limit}\t{}", escaped(script.as_bytes()));
         }
-        text
+        functions.record() + &text
     }
 }
 

@@ -2,7 +2,6 @@
 //! on the host itself, so the tool needs no connection other than its SSH session.
 
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 use std::net::IpAddr;
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -169,7 +168,7 @@ impl Question {
 
     /// The script's input record for the query: `KIND ID SECONDS A B C D E`. Unused fields are `-`, because the shell
     /// treats consecutive tabs as one.
-    fn record(&self, id: usize) -> String {
+    fn record(&self, id: usize, functions: &mut Functions) -> String {
         let (kind, rest) = match self {
             Self::Connect { address, port } => ("connect", format!("{address}\t{port}\t-\t-\t-")),
             Self::Http(request) => {
@@ -186,7 +185,9 @@ impl Question {
             Self::Datagram { address, port, bytes } => {
                 ("datagram", format!("{address}\t{port}\t{}\t-\t-", escaped(bytes)))
             }
-            Self::Script(script) => ("script", format!("{}\t-\t-\t-\t-", escaped(script.as_bytes()))),
+            Self::Script(script) => {
+                ("script", format!("{}\t-\t-\t-\t-", escaped(functions.take_from(script).as_bytes())))
+            }
             Self::Resolve(name) => ("resolve", format!("{name}\t-\t-\t-\t-")),
             Self::Install(packages) => {
                 let (list, headers) = trial::fields(packages);
@@ -197,8 +198,8 @@ impl Question {
     }
 
     /// The script's input records for all queries, numbered from 0.
-    pub(super) fn records(questions: &[Self]) -> String {
-        questions.iter().enumerate().map(|(id, question)| question.record(id)).collect()
+    pub(super) fn records(questions: &[Self], functions: &mut Functions) -> String {
+        questions.iter().enumerate().map(|(id, question)| question.record(id, functions)).collect()
     }
 
     /// The overall timeout. The queries run concurrently, so it is the longest of their timeouts.
@@ -211,7 +212,9 @@ impl Question {
         let limit = pause + Self::longest(questions) + Duration::from_secs(60);
         let installs = questions.iter().any(|question| matches!(question, Self::Install(_)));
         let [hold, trial] = if installs { [HOLD, trial::SCRIPT] } else { ["", ""] };
-        let records = Self::records(questions);
+        let mut functions = Functions::default();
+        let records = Self::records(questions, &mut functions);
+        let records = functions.record() + &records;
         Command::new("bash")
             .arg("-c")
             .arg(joined([records::SCRIPT, LISTENS, SCRIPT, hold, trial, ASK_ONLY]))
@@ -273,17 +276,41 @@ impl Question {
     }
 }
 
+/// The built-in library functions that a batch of scripts calls. They are most of the scripts' text, so the host gets
+/// and parses them only once.
+#[derive(Default)]
+pub(super) struct Functions(BTreeSet<&'static str>);
+
+impl Functions {
+    /// Returns a linked script without the functions at its start, and keeps those.
+    pub(super) fn take_from<'a>(&mut self, mut script: &'a str) -> &'a str {
+        while let Some((function, rest)) = config::render::built_in_library().split_first(script) {
+            self.0.insert(function);
+            script = rest;
+        }
+        script
+    }
+
+    /// The input record that defines the functions, which must precede the scripts.
+    pub(super) fn record(self) -> String {
+        match String::from_iter(self.0) {
+            text if text.is_empty() => text,
+            text => format!("functions\t{}\n", escaped(text.as_bytes())),
+        }
+    }
+}
+
 /// Escapes `bytes` as a field that the shell can decode with printf's `%b`, without any external program.
 pub(super) fn escaped(bytes: &[u8]) -> String {
     let mut text = String::with_capacity(bytes.len() + 16);
     for byte in bytes {
-        let _ = match byte {
-            b'\n' => write!(text, r"\n"),
-            b'\r' => write!(text, r"\r"),
-            b'\\' => write!(text, r"\\"),
-            b' '..=b'~' => write!(text, "{}", char::from(*byte)),
-            other => write!(text, r"\0{other:03o}"),
-        };
+        match byte {
+            b'\n' => text.push_str(r"\n"),
+            b'\r' => text.push_str(r"\r"),
+            b'\\' => text.push_str(r"\\"),
+            b' '..=b'~' => text.push(char::from(*byte)),
+            other => text.push_str(&format!(r"\0{other:03o}")),
+        }
     }
     // An empty field is written as `\c`, which printf expands to nothing. The shell would otherwise merge the tabs
     // around the field.

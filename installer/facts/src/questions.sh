@@ -2,6 +2,7 @@
 # ask_all LENGTH: reads LENGTH bytes of queries from standard input, runs them concurrently, and prints a record for each:
 # `answer ID STATUS ANSWER`, `setting NAME STATUS OUTPUT`, `value NAME LINE` or `unanswered NAME STATUS CAUSE`. A query that times
 # out has status 143. A script that calls `unknown` has status 75, and the cause replaces its output. The tool interprets the responses.
+#   functions SCRIPT                                       defines functions for later scripts
 #   shared FUNCTION                                        declares that later scripts call this function through `once`
 #   connect ID SECONDS ADDRESS PORT                        whether a TCP port is reachable
 #   http | https ID SECONDS ADDRESS PORT REQUEST PATH TLS  a request; over TLS, GET of PATH with ca.pem, cert.pem and
@@ -226,6 +227,10 @@ ask_all() {
         fields=(${questions[number]:0:400})
         kinds[number]=${fields[0]} ids[number]=${fields[1]}
         case ${fields[0]} in
+        functions)
+            printf -v text %b "${questions[number]:10}"
+            eval "$text"
+            ;;
         shared)
             # One pipe is a lock, and the other stores the result.
             exec {lock}<> <(echo) {store}<> <(echo)

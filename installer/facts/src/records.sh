@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # The output format of scripts: one record per line, between `begin NONCE` and `end NONCE SECONDS`. A record is a kind
-# followed by fields, separated by tabs. The nonce is the first line of standard input and new forevery command, so
+# followed by fields, separated by tabs. The nonce is the first line of standard input and new for every command, so
 # that other output in the session cannot be mistaken for a record.
 #
 # Starting a process is expensive, so these scripts prefer builtins. The exception is long input: `read` makes a system call per

@@ -14,4 +14,4 @@ mod templates;
 
 pub use context::{Item, RoleContext};
 pub use host::{render, render_round};
-pub use templates::{Templates, library};
+pub use templates::{Templates, built_in_library, library};

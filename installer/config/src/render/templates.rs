@@ -1,6 +1,7 @@
 //! Parses and checks the templates of all roles before anything is rendered.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 use super::{context, former_names};
 use crate::roles::{Catalogue, Role};
@@ -157,6 +158,12 @@ pub fn library(data: &Data) -> Library {
     let paths = data.below("templates/lib").filter(|path| path.extension() == Some("sh"));
     let files: Vec<_> = paths.filter_map(|path| data.bytes(path).ok()).map(String::from_utf8_lossy).collect();
     Library::new(files.iter().map(|file| file.trim_start_matches('\u{feff}')))
+}
+
+/// The library without the operator's additions.
+pub fn built_in_library() -> &'static Library {
+    static LIBRARY: LazyLock<Library> = LazyLock::new(|| library(&Data::built_in()));
+    &LIBRARY
 }
 
 fn load(data: &Data, name: &str, place: &Place) -> Result<Template, Diagnostic> {
