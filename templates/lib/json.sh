@@ -90,6 +90,9 @@ json_rows() {
         tables = ARGC - 1
         ARGC = 1
     }
+    # The two most common records need no splitting.
+    !in_string && $0 == ":" && expected == ":" { expected = "value"; in_string = 1; string = ""; next }
+    !in_string && $0 == "," { token(","); in_string = 1; string = ""; next }
     !in_string {
         gsub(/[][{},:]/, " & ")
         gsub(/\r/, " ")
@@ -98,7 +101,7 @@ json_rows() {
         string = ""
         next
     }
-    match($0, /\\+$/) && RLENGTH % 2 { string = string $0 "\""; next }
+    index($0, "\\") && match($0, /\\+$/) && RLENGTH % 2 { string = string $0 "\""; next }
     {
         in_string = 0
         string = string $0

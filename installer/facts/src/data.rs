@@ -16,14 +16,15 @@ pub(super) fn fact(directories: &[HostPath]) -> Option<HostFact> {
     let quoted: Option<Vec<_>> =
         directories.iter().map(|directory| shlex::try_quote(directory.as_str()).ok()).collect();
     let script = format!(
-        r#"known=$(cat {STATE_DIR}/receipt.json {STATE_DIR}/data 2>/dev/null)
+        r##"# runs-in: disk
+known=$(cat {STATE_DIR}/receipt.json {STATE_DIR}/data 2>/dev/null)
 records=
 case $known in *'"format": 1,'* | *'"version": "0.1.0"'*) records=$(grep -ls '^{{"format": *1,' {STATE_DIR}/runs/*.json) ;; esac
 for folder in {}; do
     [ -z "$records" ] || ! grep -qsF -e "=$folder\n" -e "\"$folder\n" $records || printf '+%s:' "$folder"
     case $known in *"\"$folder\": "*) continue ;; esac
     [ -z "$(find -H "$folder" -name lost+found -prune -o ! -type d -print -quit 2>/dev/null)" ] || printf '%s:' "$folder"
-done"#,
+done"##,
         quoted?.join(" ")
     );
     let fact = HostFact { name: NAME.parse().ok()?, script: script.into(), kind: FactKind::Text };

@@ -10,7 +10,7 @@ use config::shell::{HOLD, called_once, joined};
 use model::{Digest, HostPath, PackageName, PortRange, UnitName};
 use transport::Command;
 
-use super::questions::{Functions, escaped};
+use super::questions::{Functions, script_record};
 use super::{Nonce, Question, ZONE_SCRIPT, questions, records};
 
 const ENVIRONMENT: &str = include_str!("environment.sh");
@@ -190,14 +190,12 @@ impl FactsQuery {
         let scripts = of_probes.chain(of_settings).chain(self.facts.iter().map(|fact| &*fact.script));
         let mut functions = Functions::default();
         let mut text = shared_records(scripts) + &Question::records(probes, &mut functions);
-        let limit = SCRIPT_LIMIT.as_secs();
         for setting in &self.settings {
             let script = setting.script(functions.take_from(&setting.read));
-            let _ = writeln!(text, "setting\t{}\t{limit}\t{}", setting.name, escaped(script.as_bytes()));
+            text += &script_record("setting", &setting.name, SCRIPT_LIMIT, &script);
         }
         for HostFact { name, script, .. } in &self.facts {
-            let script = functions.take_from(script);
-            let _ = writeln!(text, "value\t{name}\t{limit}\t{}", escaped(script.as_bytes()));
+            text += &script_record("value", name, SCRIPT_LIMIT, functions.take_from(script));
         }
         functions.record() + &text
     }

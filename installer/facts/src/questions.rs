@@ -2,6 +2,7 @@
 //! on the host itself, so the tool needs no connection other than its SSH session.
 
 use std::collections::BTreeSet;
+use std::fmt::Display;
 use std::net::IpAddr;
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -186,7 +187,7 @@ impl Question {
                 ("datagram", format!("{address}\t{port}\t{}\t-\t-", escaped(bytes)))
             }
             Self::Script(script) => {
-                ("script", format!("{}\t-\t-\t-\t-", escaped(functions.take_from(script).as_bytes())))
+                return script_record("script", id, self.timeout(), functions.take_from(script));
             }
             Self::Resolve(name) => ("resolve", format!("{name}\t-\t-\t-\t-")),
             Self::Install(packages) => {
@@ -274,6 +275,16 @@ impl Question {
     fn status_takes_precedence(&self) -> bool {
         matches!(self, Self::Connect { .. } | Self::Resolve(_))
     }
+}
+
+/// The input for a script. Starting a process costs more than most scripts do, so those with the same timeout and the
+/// same line `# runs-in: NAME` run in one process, one at a time. They must wait for the same service or for none, initialise
+/// their variables, and leave the shell's options, traps and directory as they were.
+pub(super) fn script_record(kind: &str, id: impl Display, timeout: Duration, script: &str) -> String {
+    let name = script.lines().find_map(|line| line.strip_prefix("# runs-in: "));
+    let name = name.filter(|name| !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_lowercase()));
+    let process = name.map(|name| format!("process\t{name}\n")).unwrap_or_default();
+    format!("{process}{kind}\t{id}\t{}\t{}\n", timeout.as_secs(), escaped(script.as_bytes()))
 }
 
 /// The built-in library functions that a batch of scripts calls. They are most of the scripts' text, so the host gets

@@ -4,6 +4,7 @@
 # out has status 143. A script that calls `unknown` has status 75, and the cause replaces its output. The tool interprets the responses.
 #   functions SCRIPT                                       defines functions for later scripts
 #   shared FUNCTION                                        declares that later scripts call this function through `once`
+#   process NAME                                           runs the next script in the process of this name, after its earlier scripts
 #   connect ID SECONDS ADDRESS PORT                        whether a TCP port is reachable
 #   http | https ID SECONDS ADDRESS PORT REQUEST PATH TLS  a request; over TLS, GET of PATH with ca.pem, cert.pem and
 #                                                          key.pem in the directory TLS
@@ -72,7 +73,7 @@ ask() {
         printf -v text %b "$2"
         set -- "$1"
         # Scripts may use the names of these arrays for strings.
-        unset questions kinds ids jobs groups short outputs fields
+        unset questions kinds ids jobs groups short outputs fields processes sharers
         eval "$text"
         ;;
     resolve) exec getent ahosts "$2" ;;
@@ -138,60 +139,81 @@ answer_long() {
     fi
 }
 
-# ask_short KIND ID SECONDS FIELD…: runs one query, and prints its status after the response, unless the query calls `exec`.
+# ask_short KIND ID SECONDS FIELD…: runs one query, and prints its status after the response, unless the query calls `exec`. Then it
+# does the same for the scripts in $asking_queue.
 # shellcheck disable=SC2034 # templates/lib/answers.sh reads $UNKNOWN_TO
 ask_short() {
     exec </dev/null 99>&1
     UNKNOWN_TO=/dev/fd/99
     set +f
     unset IFS
-    asking_process=$BASHPID
+    asking_process=$BASHPID asking_next=0
     # shellcheck disable=SC2317 # scripts call it
     exit() {
         set -- "${1-$?}"
-        [ "$BASHPID" != "$asking_process" ] || echo "$status_mark$(($1 & 255))" >&99
-        builtin exit "$1"
+        [ "$BASHPID" = "$asking_process" ] || builtin exit "$1"
+        printf '%s\n\0' "$status_mark$(($1 & 255))" >&99
+        [ -n "${asking_queue[asking_next]-}" ] || builtin exit "$1"
+        # This function must not return to its caller, so the next script runs inside it.
+        exec </dev/null >&99
+        printf -v text %b "${asking_queue[asking_next++]}"
+        eval "$text"
+        exit
     }
     trap exit EXIT
     # bash 4.2 does not run that trap in a process substitution, so `set -e` needs another one.
     case $BASH_VERSION in 4.[23].*) set -E && trap 'case $- in *e*) exit ;; esac' ERR ;; esac
     # During a connection attempt, a handler would not run until the attempt has finished.
-    if [ "$1" = connect ]; then trap - TERM EXIT; else trap 'exit 143' TERM; fi
+    if [ "$1" = connect ]; then trap - TERM EXIT; else trap 'asking_queue=(); exit 143' TERM; fi
     ask "$1" "${@:4}"
     exit
 }
 
 # answer_short NUMBER…: runs the $questions that have short responses, with a timeout of $limit seconds, and adds their records.
-# Most queries are of this kind, so each costs only one process.
+# Most queries are of this kind, so each costs at most one process.
+# shellcheck disable=SC2086,SC2206 # lists and queries are split at tabs
 answer_short() {
     is_late='' outputs=() patience=$((limit + 1))
     trap 'is_late=yes' TERM
     for number; do
-        # shellcheck disable=SC2086 # its fields
+        [ -z "${outputs[number]-}" ] || continue
+        asking_queue=() others=${sharers[$limit${processes[number]-}]#*"$tab"}
+        for other in $others; do
+            fields=(${questions[other]})
+            asking_queue+=("${fields[3]}")
+        done
         exec {output}< <(ask_short ${questions[number]})
-        outputs[number]=$output
+        for other in $number $others; do outputs[other]=$output; done
     done
     for number; do
-        end=''
-        [ "${kinds[number]}" != value ] || end=$newline
+        end='' length=1024 output=${outputs[number]} said=''
+        if [ -n "${processes[number]-}" ]; then length=1048576; elif [ "${kinds[number]}" = value ]; then end=$newline; fi
         # The timeout does not kill a program in another process group, such as `timeout`.
         [ -z "$is_late" ] || patience=3
         cut_off=''
-        IFS= read -r -u "${outputs[number]}" -d "$end" -n 1024 -t "$patience" said || {
+        IFS= read -r -u "$output" -d "$end" -n "$length" -t "$patience" said || {
             [ $? -le 128 ] || is_late=yes
             cut_off=$is_late
         }
+        # After an incomplete response, the process's further output cannot be attributed.
+        if [[ -n ${processes[number]-} && $said != *"$status_mark"* ]]; then
+            said+=${status_mark}143
+            eval "exec $output</dev/null"
+        fi
         case $cut_off:${kinds[number]}:$said in
-        *"$UNKNOWN_MARK"*) status=75 said=${said#*"$UNKNOWN_MARK"} ;;
+        *"$UNKNOWN_MARK"*) status=75 said=${said#*"$UNKNOWN_MARK"} said=${said%%"$newline"*} ;;
         *"$status_mark"*) status=${said#*"$status_mark"} status=${status%%"$newline"*} said=${said%%"$status_mark"*} ;;
         # A successful connection always has a status. "No route to host" arrives right at the timeout, and may have none.
         :connect:* | yes:connect:* | yes:value:* | yes:*:) status=143 ;;
         *) status=0 ;;
         esac
+        [ "${kinds[number]}" != value ] || said=${said:0:1024} said=${said%%"$newline"*}
         case ${kinds[number]}:$status:$said in
         value:75:* | value:143:*) record unanswered "${ids[number]}" "$status" "$said" ;;
         value:0:* | value:*:?*) record value "${ids[number]}" "$said" ;;
         value:*) record unanswered "${ids[number]}" "$status" ;;
+        setting:*) record setting "${ids[number]}" "$status" "${said%"$newline"}" ;;
+        script:*) record answer "${ids[number]}" "$status" "${said%"$newline"}" ;;
         *) record answer "${ids[number]}" "$status" "${said//$newline/ }" ;;
         esac
     done
@@ -220,13 +242,16 @@ ask_all() {
     exec 8<> <(echo) 2>/dev/null
     # Local users may influence a script's output, but cannot guess these markers. See templates/lib/answers.sh.
     UNKNOWN_MARK="unknown-$nonce:" status_mark="status-$nonce:"
-    jobs=() groups=() short=() kinds=() ids=() passed=0 IFS=$newline
+    jobs=() groups=() short=() kinds=() ids=() processes=() passed=0 IFS=$newline
+    declare -A sharers
     questions=($(exec head -c "$1"))
     IFS=$tab
     for number in "${!questions[@]}"; do
         fields=(${questions[number]:0:400})
         kinds[number]=${fields[0]} ids[number]=${fields[1]}
-        case ${fields[0]} in
+        case ${fields[0]}${processes[number]:+:named} in
+        process) processes[number + 1]=${fields[1]} ;;
+        *:named) short[fields[2]]+=$number$tab sharers[${fields[2]}${processes[number]}]+=$number$tab ;;
         functions)
             printf -v text %b "${questions[number]:10}"
             eval "$text"

@@ -56,7 +56,7 @@ settle() {
     fi
     confirm "$1"
 }
-case $(settle "$1" "$2") in
+[ ! -d "$1/guard" ] || case $(settle "$1" "$2") in
 undoing) echo 'the host itself, which is rolling back changes from an earlier run' >&2; exit 75 ;;
 undone)
     left="${left:+$left

@@ -267,3 +267,31 @@ fn the_history_of_a_master_does_not_count_towards_the_size_limit() {
         assert_eq!(served("/state", unchanged).body().unwrap(), unchanged);
     }
 }
+
+#[test]
+fn scripts_that_share_a_process_keep_their_own_results() {
+    let shared = |script| {
+        Question::Script(config::render::built_in_library().link(&format!("# runs-in: test\n{script}")))
+    };
+    let scripts = [
+        "first=$BASHPID; echo one; echo two",
+        "leave() { exit 3; }; leave >/dev/null; echo unreachable",
+        "unknown 'no etcd'",
+        "(exit 4); [ $first = $BASHPID ] && echo same",
+        r"printf 'damaged\0'",
+        "echo unattributable",
+    ];
+    let lost = failed(TIMED_OUT, "no response within 20 s");
+    let expected =
+        [bytes(b"one\ntwo"), failed(3, ""), failed(UNKNOWN, "no etcd"), bytes(b"same"), lost.clone(), lost];
+    assert_eq!(ask(&scripts.map(shared)), expected);
+}
+
+/// The runner defines the library's functions beside its own.
+#[test]
+fn no_library_function_replaces_one_of_the_runner() {
+    let runner = [records::SCRIPT, SCRIPT, HOLD, trial::SCRIPT].concat();
+    let names = runner.lines().filter_map(|line| Some(line.split_once("() {")?.0));
+    let names = Vec::from_iter(names).join(" ");
+    assert_eq!(config::render::built_in_library().link(&names), names);
+}
