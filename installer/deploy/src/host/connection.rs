@@ -8,7 +8,6 @@ use std::hash::{BuildHasher as _, Hasher as _, RandomState};
 use std::time::{Duration, Instant};
 
 use super::{HostError, Reconnect, store};
-use config::shell::joined;
 use facts::{CACHE_DIR, Nonce, STATE_DIR};
 use model::diagnostic::{Explain as _, beginning};
 use planner::plan::CONFIRM_SCRIPT;
@@ -194,7 +193,7 @@ impl<'a> Connection<'a> {
         is_detached: bool,
     ) -> Result<Output, TransportError> {
         let (apart, id) = (if is_detached { "apart" } else { "-" }, nonce().to_string());
-        let mut work = Command::script(&joined([WORK_SCRIPT]), [STATE_DIR, apart, what])
+        let mut work = Command::script(WORK_SCRIPT, [STATE_DIR, apart, what])
             .args([HEARTBEAT_SECONDS.to_string(), id.clone(), command.input().len().to_string()])
             .args(command.words())
             .stdin(command.input());
@@ -325,7 +324,7 @@ fn lock(
     then: Option<&Command>,
 ) -> Result<Locked, HostError> {
     use base64::Engine as _;
-    let script = joined([CONFIRM_SCRIPT, LOCK_SCRIPT]);
+    let script = format!("{CONFIRM_SCRIPT}\n{LOCK_SCRIPT}");
     let mut command = Command::script(&script, [STATE_DIR, holder, CACHE_DIR])
         .args([ORPHAN_SECONDS.to_string(), seconds.to_string()])
         .limit(LOCK_LIMIT);
