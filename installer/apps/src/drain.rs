@@ -123,6 +123,10 @@ impl Procedure for Move {
         self.ensure_serving(&load, true)?;
         Ok(load.resident_tasks())
     }
+
+    fn await_resident(&self, hosts: &mut dyn Hosts, tasks: &[String]) -> Result<(), Stop> {
+        resident::await_restart(&self.access, hosts, tasks.to_vec(), self.within)
+    }
 }
 
 impl Load {

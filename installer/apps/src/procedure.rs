@@ -42,6 +42,12 @@ pub trait Procedure: Send + Sync {
     /// # Errors
     /// The procedure would refuse to start if the applications were in the state `view`.
     fn dry_run(&self, hosts: &mut dyn Hosts, view: &View) -> Result<Vec<String>, Stop>;
+
+    /// Once the host is back, waits until the tasks from [`Procedure::dry_run`] run again.
+    ///
+    /// # Errors
+    /// They do not restart in time.
+    fn await_resident(&self, hosts: &mut dyn Hosts, tasks: &[String]) -> Result<(), Stop>;
 }
 
 /// Why a procedure was not completed.

@@ -125,11 +125,6 @@ impl View {
         self.apps.iter().find(|app| app.id == id)
     }
 
-    /// Whether Marathon lists a task as running.
-    pub fn runs(&self, id: &str) -> bool {
-        self.apps.iter().flat_map(|app| &app.tasks).any(|task| task.id == id && task.is_running())
-    }
-
     /// How long before the snapshot the Marathon timestamp `time` was. Returns `None` if the snapshot's time is
     /// unknown, or if `time` is invalid.
     pub fn since(&self, time: &str) -> Option<Duration> {

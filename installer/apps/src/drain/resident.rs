@@ -17,7 +17,7 @@ use crate::hosts::Hosts;
 use crate::procedure::Stop;
 use crate::unfinished::Scaled;
 use crate::view::App;
-use model::diagnostic::few;
+use model::diagnostic::{few, write_duration};
 
 /// Fails if one of the application's tasks might not get its own volume back.
 pub(super) fn can_return(app: &App) -> Result<(), Stop> {
@@ -114,6 +114,35 @@ pub(super) fn suspend(
         };
         let runs_here = |app: &App| app.live_tasks().any(|task| load.tasks.contains(&task.id));
         running.retain(|id| apps.iter().any(|app| app.id == *id && runs_here(app)));
+    }
+    Ok(())
+}
+
+/// Waits until the suspended `tasks` run again.
+pub(super) fn await_restart(
+    access: &Access,
+    hosts: &mut dyn Hosts,
+    mut tasks: Vec<String>,
+    within: Duration,
+) -> Result<(), Stop> {
+    let until = hosts.elapsed() + within;
+    while !tasks.is_empty() {
+        if hosts.elapsed() >= until {
+            return Err(because(
+                &format!(
+                    "timed out after {} waiting for these tasks to restart with their persistent volumes: {}",
+                    write_duration(within),
+                    few(tasks)
+                ),
+                "Marathon keeps waiting for these tasks. Run `apps list` to see why they do not start.",
+            ));
+        }
+        let apps = match access.poll(hosts) {
+            Err(Stop::Because(_)) => continue,
+            apps => apps?,
+        };
+        let running = || apps.iter().flat_map(|app| &app.tasks).filter(|task| task.is_running());
+        tasks.retain(|id| running().all(|task| task.id != *id));
     }
     Ok(())
 }

@@ -282,6 +282,16 @@ fn tasks_with_volumes_end_before_their_agent_leaves_and_need_no_other_place() {
 }
 
 #[test]
+fn the_wait_for_suspended_tasks_lists_those_that_do_not_restart() {
+    let wait = |app| {
+        procedure("", "").await_resident(&mut Cluster::new(&[], &[app]), &["web.1".into(), "web.3".into()])
+    };
+    let [running, suspended] = resident();
+    assert_eq!(wait(running), Ok(()));
+    assert!(matches!(wait(suspended), Err(Stop::Because(why)) if why.message.ends_with("volumes: web.1")));
+}
+
+#[test]
 fn only_a_short_lock_of_marathon_is_waited_for() {
     let locked =
         |seconds| Cluster { locked_until: Duration::from_secs(seconds), ..Cluster::new(&[], &resident()) };

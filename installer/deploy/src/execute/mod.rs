@@ -30,10 +30,14 @@ pub struct HostTask<'a> {
     pub intent: Option<Receipt>,
     /// The digests of the uploaded packages that the host needs, either to install them or to serve them as a mirror.
     pub needed: Vec<Digest>,
+    /// Follows the plan's last step, before other hosts take their turn.
+    pub last_wait: Option<Wait<'a>>,
     /// The connection to the host and the result so far. Only one group of the host's steps runs at a time, so this
     /// mutex is never contended.
     pub state: Mutex<TaskState<'a>>,
 }
+
+pub type Wait<'a> = Box<dyn Fn(&mut dyn Host) -> Result<(), HostError> + Sync + 'a>;
 
 /// The part of a [`HostTask`] that changes during execution.
 pub struct TaskState<'a> {
@@ -198,7 +202,9 @@ fn run(node: &Node, task: &HostTask<'_>, cancel: &Cancel, events: &Events) -> No
             return NodeResult { changes, ..done };
         }
     }
-    NodeResult { changes, failed: None }
+    let wait = task.last_wait.as_ref().filter(|_| steps.iter().any(|step| step + 1 == task.plan.steps.len()));
+    let error = wait.and_then(|wait| wait(host).err());
+    NodeResult { changes, failed: error.map(|error| ("wait for the host's tasks".to_owned(), error)) }
 }
 
 /// Prepares a host for its first change. Stores the receipt, which lists everything that the run may install on the

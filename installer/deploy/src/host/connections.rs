@@ -130,8 +130,14 @@ pub(super) fn run_procedure(
         }
     };
     let mut hosts = Connections::new(others, cancel).lend(procedure.host(), Ok(host)).reporting(&mut report);
-    procedure.run(&mut hosts, drains).map_err(|stop| match stop {
-        Stop::Interrupted => HostError::Interrupted,
-        Stop::Host(why) | Stop::Because(why) => HostError::Stopped(why),
-    })
+    Ok(procedure.run(&mut hosts, drains)?)
+}
+
+impl From<Stop> for HostError {
+    fn from(stop: Stop) -> Self {
+        match stop {
+            Stop::Interrupted => Self::Interrupted,
+            Stop::Host(why) | Stop::Because(why) => Self::Stopped(why),
+        }
+    }
 }

@@ -1,10 +1,12 @@
 //! Evaluates how a run affects the cluster's applications: which volumes would be lost, which drains would be refused,
 //! and which tasks must restart after a drain.
 
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use super::{HostRun, Mission, Run, RunError};
+use super::{HostRun, Mission, Run, RunError, RunOptions};
 use crate::event::{Event, Outcome};
+use crate::execute::Wait;
 use crate::host::Connections;
 use apps::health;
 use apps::view::{View, marathon_role};
@@ -13,8 +15,8 @@ use apps::{Procedure, Stop};
 use facts::Question;
 use facts::finding::{Finding, Level};
 use model::HostName;
-use model::diagnostic::{Explain as _, Explanation, few, write_duration};
-use planner::plan::Action;
+use model::diagnostic::{Explain as _, few};
+use planner::plan::{Action, Drain, HostPlan};
 
 /// The pause between polls of the applications' state.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -149,41 +151,33 @@ impl Run<'_> {
                     return Some(Finding::explained("drain", Some(host.name()), level, why));
                 }
             }
-            None
+            let seen = format!(
+                "these tasks cannot move, and are down until the agent with their volumes is back: {}",
+                few(&host.resident)
+            );
+            (!host.resident.is_empty())
+                .then(|| Finding::new("outage", Some(host.name()), Level::Warned, seen))
         })?;
         Ok(findings.into_iter().flatten().collect())
     }
 
     /// Waits until the tasks with persistent volumes on drained hosts are running again. A host is marked as failed if
     /// its tasks do not restart in time.
-    pub(super) fn await_resident_tasks(&mut self) {
-        let within: Duration = self.options.cluster.rollout.drain_within.into();
-        let is_changed =
-            |host: &HostRun<'_>| host.report.as_ref().is_some_and(|it| it.outcome == Outcome::Changed);
-        self.hosts.iter_mut().filter(|host| !is_changed(host)).for_each(|host| host.resident.clear());
-        let awaited = |run: &Self| few(run.hosts.iter().flat_map(|host| &host.resident));
-        if awaited(self).is_empty() {
-            return;
+    pub(super) fn await_resident_tasks(&mut self) -> Result<(), RunError> {
+        let waits =
+            self.hosts.iter_mut().filter_map(|host| Some((host.take_resident_wait(&self.options)?, host)));
+        let waits: BTreeMap<_, _> = waits.map(|(wait, host)| (host.name().clone(), wait)).collect();
+        if waits.is_empty() {
+            return Ok(());
         }
-        let waits_for = "tasks to restart with their persistent volumes".to_owned();
-        self.options.events.send(Event::Settling { host: None, waits_for, reason: awaited(self) });
-        let begun = Instant::now();
-        while !awaited(self).is_empty() && begun.elapsed() < within && !self.options.cancel.is_cancelled() {
-            let view = self.query_view(true).unwrap_or_default();
-            self.hosts.iter_mut().for_each(|host| host.resident.retain(|task| !view.runs(task)));
-        }
-        for host in self.hosts.iter_mut().filter(|host| !host.resident.is_empty()) {
-            let Some(report) = &host.report else { continue };
+        let waited = self.on_all(|host| {
+            let report = host.report.as_ref().filter(|report| report.outcome == Outcome::Changed)?;
             let changes = report.changes.saturating_sub(host.earlier);
-            let message = format!(
-                "timed out after {} waiting for these tasks to restart with their persistent volumes: {}",
-                write_duration(within),
-                few(std::mem::take(&mut host.resident))
-            );
-            let help =
-                "Marathon keeps waiting for these tasks. Run `apps list` to see why they do not start.";
-            host.report(Outcome::Failed, changes, Some(Explanation::new(message, help)));
-        }
+            let error = waits.get(host.name())?(host.connection.as_mut().ok()?.host.as_mut()).err()?;
+            host.report(Outcome::Failed, changes, Some(error.explanation()));
+            Some(())
+        });
+        waited.map(drop)
     }
 
     /// Queries the state of the cluster's applications. The queries run on the first host that is to be drained and has
@@ -209,12 +203,26 @@ impl<'a> HostRun<'a> {
         if self.facts()?.values.get(&tasks.listed_by).is_some_and(|list| list.trim() == "0") {
             return None;
         }
-        let procedure =
-            self.plan.as_ref()?.as_ref().ok()?.steps.iter().find_map(|step| match &step.action {
-                Action::Drain(drain) => Some(drain.procedure.get()),
-                _ => None,
-            })?;
+        let procedure = drain_of(self.plan.as_ref()?.as_ref().ok()?)?.procedure.get();
         Some((procedure, self.connection.as_mut().ok()?.host.as_mut()))
+    }
+
+    /// The wait for the tasks that the host's drain suspends, unless it has been taken already.
+    pub(super) fn take_resident_wait(&mut self, options: &RunOptions<'a>) -> Option<Wait<'a>> {
+        let tasks = Some(std::mem::take(&mut self.resident)).filter(|tasks| !tasks.is_empty())?;
+        let procedure = drain_of(self.steps()?)?.procedure.clone();
+        let (connect, cancel, events) = (options.connect, options.cancel, options.events.clone());
+        Some(Box::new(move |host| {
+            let procedure = procedure.get();
+            let waits_for = "tasks to restart with their persistent volumes".to_owned();
+            events.send(Event::Settling {
+                host: Some(procedure.host().clone()),
+                waits_for,
+                reason: few(&tasks),
+            });
+            let mut hosts = Connections::new(Some(connect), cancel).lend(procedure.host(), Ok(host));
+            Ok(procedure.await_resident(&mut hosts, &tasks)?)
+        }))
     }
 
     fn role_with_tasks(&self) -> Option<&str> {
@@ -230,4 +238,11 @@ impl<'a> HostRun<'a> {
             _ => false,
         })
     }
+}
+
+fn drain_of(plan: &HostPlan) -> Option<&Drain> {
+    plan.steps.iter().find_map(|step| match &step.action {
+        Action::Drain(drain) => Some(drain),
+        _ => None,
+    })
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use model::diagnostic::{Explain, Explanation};
 use model::{HostName, RoleName, UnitName};
 
-use super::{Mission, Target};
+use super::{Mission, RunOptions, Target};
 use crate::event::{Event, Events, HostReport, Outcome};
 use crate::execute::{Executed, HostTask, TaskState};
 use crate::host::{Host, HostError};
@@ -352,8 +352,12 @@ impl<'a> HostRun<'a> {
     }
 
     /// Builds the executor's task for the host's plan. `None` if the host has no plan.
-    pub(super) fn task(&mut self, mission: &dyn Mission, cluster: &str, run: &str) -> Option<HostTask<'_>> {
-        let intent = self.intent(mission, cluster, run).filter(|_| mission.switches().installs);
+    pub(super) fn task(&mut self, mission: &dyn Mission, options: &RunOptions<'a>) -> Option<HostTask<'_>> {
+        let intent =
+            self.intent(mission, &options.cluster.name, options.name).filter(|_| mission.switches().installs);
+        // The masters reboot after the agents, and no task can start without them. Other runs restart them first.
+        let reboots = self.steps()?.steps.iter().any(|step| matches!(step.action, Action::Reboot(_)));
+        let last_wait = if reboots { self.take_resident_wait(options) } else { None };
         let plan = self.plan.as_ref()?.as_ref().ok()?;
         let installed = plan.package_changes().filter_map(PackageChange::digest).copied();
         let mirrored = self.packages().into_iter().flat_map(|set| set.digests(&self.desired().mirrored));
@@ -361,7 +365,7 @@ impl<'a> HostRun<'a> {
         let host = self.connection.as_mut().ok()?.host.as_mut();
         self.executed = Executed::default();
         let state = Mutex::new(TaskState { host, executed: &mut self.executed });
-        Some(HostTask { plan, intent, needed, state })
+        Some(HostTask { plan, intent, needed, last_wait, state })
     }
 
     /// Builds the receipt to store on the host while its plan is executed. It combines the host's old receipt with

@@ -176,7 +176,7 @@ impl<'a> Run<'a> {
                 self.execute(mission)?;
                 self.remove_own_records()?;
                 self.confirm(mission)?;
-                self.await_resident_tasks();
+                self.await_resident_tasks()?;
                 self.report_missed_mirrors(operator);
             }
             if !self.has_next(mission)? {
@@ -305,9 +305,8 @@ impl<'a> Run<'a> {
             self.options.events.send(Event::Phase { phase: Phase::Execute, hosts: busy });
         }
         self.has_changed |= self.plans().iter().any(|plan| plan.changes() > 0);
-        let RunOptions { cluster, name, forks, cancel, events, .. } = &self.options;
-        let tasks: Vec<_> =
-            self.hosts.iter_mut().map(|host| host.task(mission, &cluster.name, name)).collect();
+        let RunOptions { forks, cancel, events, .. } = &self.options;
+        let tasks: Vec<_> = self.hosts.iter_mut().map(|host| host.task(mission, &self.options)).collect();
         Ok(execute(&graph, &tasks, *forks, cancel, events)?)
     }
 

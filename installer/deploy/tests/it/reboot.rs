@@ -158,6 +158,7 @@ fn the_plan_of_a_single_master_names_the_outage() {
     let reason = |masters| Site::new(masters, 1).reboot("m1").unwrap().plans[0].steps[1].reason.clone();
     let outage = "zookeeper, etcd, mesos-master, marathon-watchdog, marathon, mesos-dns will be down";
     assert!(reason(1).contains(outage), "{}", reason(1));
+    assert!(reason(1).contains("task names will not resolve"), "{}", reason(1));
     assert_eq!(reason(3), "rolling reboot");
 }
 

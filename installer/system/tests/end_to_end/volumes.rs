@@ -51,7 +51,11 @@ pub(crate) fn data_outlasts_a_reboot_or_its_loss_is_named(lab: &mut Lab) {
 
     a_loss_needs_an_option_of_its_own(lab);
     lab.disconnect("agent-1");
-    lab.run("reboot", &["--yes", "--limit", "agent-1"]).exit(0);
+    let rebooted = lab.run("reboot", &["--yes", "--limit", "agent-1"]).exit(0);
+    rebooted.assert_check("outage", "agent-1", &["cannot move", "store."]);
+    let mut executing = rebooted.events.iter().take_while(|event| event["phase"] != "confirm");
+    let waits = executing.any(|event| event.to_string().contains("restart with their persistent volumes"));
+    assert!(waits, "a master could reboot before the task is back: {rebooted}");
     assert_eq!(lab.on("agent-1", BORN), born, "it is back when the command ends");
     lab.await_tasks(4);
 
