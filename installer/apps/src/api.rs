@@ -240,6 +240,9 @@ pub struct AppState {
     /// Whether the last task failure was caused by the app itself, and happened with the app's current definition.
     #[serde(skip)]
     has_failed: bool,
+    /// Whether the last task failure happened with the current definition, whatever its cause.
+    #[serde(skip)]
+    pub(crate) is_failure_current: bool,
     /// The number of running tasks that have not passed their health checks.
     #[serde(skip)]
     unready: usize,
@@ -283,6 +286,7 @@ impl From<&App> for AppState {
             failure: failure
                 .map(|last| format!("on {}: {}", last.host.as_deref().unwrap_or("an agent"), last.message)),
             has_failed: app.own_failure().is_some(),
+            is_failure_current: app.current_failure().is_some(),
             unready: app.unready(),
         }
     }
@@ -335,7 +339,8 @@ impl AppState {
 
     /// Summarizes the state of the app's tasks in one sentence.
     pub fn sentence(&self) -> String {
-        match self.failure.as_ref().filter(|_| self.has_failed || !self.is_done()) {
+        match self.failure.as_ref().filter(|_| self.has_failed || self.is_failure_current && !self.is_done())
+        {
             Some(failure) => format!("{}; last task failure {failure}", self.counts()),
             None => self.counts(),
         }
@@ -423,6 +428,8 @@ mod tests {
         };
         assert_eq!(after_a_drain(1), "1 of 1 tasks are running");
         assert!(after_a_drain(0).ends_with("1 waiting; last task failure on an agent: gone"));
+        let redefined = json!({"instances": 1, "version": "2", "lastTaskFailure": {"version": "1"}});
+        assert!(AppState::read(&redefined).unwrap().sentence().ends_with("1 waiting"));
         let info = Info::read(&json!({"version": "1.1.2", "build": "stand-in", "leader": "m:8080"}));
         assert_eq!(info.kind, Some("1.1.2".parse().unwrap()));
         assert_eq!(info.leader.as_deref(), Some("m:8080"));

@@ -234,13 +234,15 @@ impl Deployment {
                 || cause(view.get_or_insert_with(|| session.view().unwrap_or_default()), &outcome.id);
             match (outcome.kind, &outcome.state) {
                 (AppOutcome::Waiting, _) => {
-                    outcome.text = Explanation::new(
-                        format!("{}{}", outcome.text, cause()),
-                        "Marathon continues the deployment; `apps list` shows its progress",
-                    );
+                    let mut help =
+                        "Marathon continues the deployment; `apps list` shows its progress".to_owned();
+                    if !outcome.changes.is_empty() {
+                        help += ", and `apps launch --force` with the previous file undoes it";
+                    }
+                    outcome.text = Explanation::new(format!("{}{}", outcome.text, cause()), help);
                 }
                 (AppOutcome::Accepted, Some(state)) if reminds => {
-                    let is_new = state.failure.is_some() && self.shown_failures.insert(state.id.clone());
+                    let is_new = state.is_failure_current && self.shown_failures.insert(state.id.clone());
                     let tasks = if is_new { state.sentence() } else { state.counts() };
                     let line = format!("waiting for {} ({tasks}{})", outcome.id, cause());
                     session.progress(line);

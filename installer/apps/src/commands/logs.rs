@@ -145,8 +145,10 @@ pub(super) fn show_failing_tasks(session: &mut Session<'_>, outcomes: &[Outcome]
     for outcome in outcomes.iter().filter(is_troubled).take(MOST_FAILURES) {
         let runs = runs(session, &outcome.id, false, Duration::ZERO).unwrap_or_default();
         let has_failed = outcome.state.as_ref().is_some_and(AppState::has_failed);
-        let readers =
-            runs.iter().find(|run| run.is_over == has_failed).into_iter().flat_map(Reader::both).collect();
+        let tasks = || outcome.state.iter().flat_map(|state| &state.tasks);
+        let is_healthy = |id: &str| tasks().any(|task| task.id == id && task.healthy == Some(true));
+        let run = runs.iter().filter(|run| run.is_over == has_failed).min_by_key(|run| is_healthy(&run.task));
+        let readers = run.into_iter().flat_map(Reader::both).collect();
         Tail { readers, lines: LINES_AFTER_FAILURE, ..Tail::default() }.read(session, false);
     }
 }

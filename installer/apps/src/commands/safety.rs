@@ -1,4 +1,4 @@
-//! Rejects deployments that would separate a task from its data.
+//! Rejects deployments that would separate a task from its data, and points out those that nothing protects.
 
 use serde_json::Value;
 
@@ -12,6 +12,13 @@ use model::diagnostic::Explanation;
 pub(super) fn check_update(session: &mut Session<'_>, update: &Update<'_>) -> Result<(), Explanation> {
     let app = App::read(update.current).unwrap_or_default();
     check(session, &app, update.obstacle())?;
+    let has_checks = update.wanted.json()["healthChecks"].as_array().is_some_and(|checks| !checks.is_empty());
+    if !has_checks && update.restarts() && app.tasks_running > 1 && !app.has_volumes() {
+        session.hosts.report(Event::Note(format!(
+            "{} has no health check, so its tasks are killed even if the new ones do not work",
+            app.id
+        )));
+    }
     if !app.has_volumes() || update.difference().is_empty() {
         return Ok(());
     }

@@ -245,10 +245,8 @@ impl App {
             || self.require_ports && defined.any(|port| port.port > Some(0))
     }
 
-    /// Returns the last task failure if the application itself caused it, rather than a lost or rebooted agent. A
-    /// failure from before the last change to the app's definition is ignored.
+    /// The current failure, if the application itself caused it, rather than a lost or rebooted agent.
     pub(crate) fn own_failure(&self) -> Option<&Failure> {
-        let defined = self.version_info.last_config_change_at.as_ref().unwrap_or(&self.version);
         let is_own = |last: &Failure| match last.message.as_str() {
             // A Mesos agent reports this message for a task that was killed by a reboot of its host, which is not the
             // app's fault.
@@ -258,8 +256,14 @@ impl App {
             "Executor terminated" if self.has_volumes() && self.missing() == 0 => false,
             _ => last.state != "TASK_LOST",
         };
+        self.current_failure().filter(|last| is_own(last))
+    }
+
+    /// The last task failure, unless the task had an earlier definition.
+    pub(crate) fn current_failure(&self) -> Option<&Failure> {
+        let defined = self.version_info.last_config_change_at.as_ref().unwrap_or(&self.version);
         // Versions are timestamps, which can be compared as strings.
-        self.last_task_failure.as_ref().filter(|last| is_own(last) && last.version >= *defined)
+        self.last_task_failure.as_ref().filter(|last| last.version >= *defined)
     }
 }
 

@@ -170,7 +170,7 @@ pub(super) fn names(input: &Input<'_>) -> Vec<Problem> {
                 problems.push(subject.warn(seen, "Remove that entry from the host's /etc/hosts."));
             }
         }
-        if !unknown.is_empty() && !brought {
+        if !unknown.is_empty() && !brought && !subject.desired.roles.is_empty() {
             let seen = format!("the host cannot resolve {}", few(&unknown));
             problems.push(subject.warn(seen, "Add the names to DNS or to the host's /etc/hosts."));
         }

@@ -5,7 +5,7 @@ const ROLLBACK: LaunchOptions = LaunchOptions { rolls_back: true, ..PLAIN };
 /// Two instances, whose replacement by `bad` does not finish.
 fn after_a_bad_version(bad: &Value) -> Model {
     let mut model = Model::running(&app("good", 2, 1.0));
-    assert_outcome(&model.launch(bad, PLAIN), AppOutcome::Waiting, "timed out");
+    assert_outcome(&model.launch(bad, PLAIN), AppOutcome::Waiting, "with the previous file undoes it");
     model
 }
 
@@ -112,4 +112,15 @@ fn only_a_failed_change_is_rolled_back() {
 fn progress_shows_a_task_failure_once() {
     let messages = after_a_bad_version(&app("bad", 2, 1.0)).fake.messages;
     assert_eq!(Vec::from_iter(messages.iter().map(|line| line.contains("Traceback"))), [true, false]);
+}
+
+#[test]
+fn an_update_without_a_health_check_is_pointed_out() {
+    let is_noted = |checks| {
+        let (mut model, mut new) = (Model::running(&app("good", 2, 1.0)), app("new", 2, 1.0));
+        new["healthChecks"] = checks;
+        model.launch(&new, PLAIN);
+        model.fake.messages.iter().any(|line| line.contains("has no health check"))
+    };
+    assert_eq!([json!([]), json!([{}])].map(is_noted), [true, false]);
 }
