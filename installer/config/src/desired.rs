@@ -20,7 +20,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use model::{
-    Digest, FactName, HostName, HostPath, Mode, PackageKey, PackageName, RoleName, SettingName, UnitName,
+    Digest, FactName, HostName, HostPath, Interned, Mode, PackageKey, PackageName, RoleName, SettingName,
+    UnitName,
 };
 use policy::DesiredPolicy;
 
@@ -57,7 +58,7 @@ pub struct DesiredHost {
     pub flag_folders: Vec<FlagDirectory>,
     /// The "facts" to gather: values that scripts print on the host. The host's roles provide the scripts, and the
     /// roles' requirements are checked against the printed values.
-    pub facts: Vec<HostFact>,
+    pub facts: Interned<Vec<HostFact>>,
     /// Packages whose versions are queried to check role requirements, whether or not they are to be installed.
     pub looked_at: Vec<PackageName>,
     /// The scripts that the host's roles provide for the `verify`, `backup` and `restore` commands, by template name.
@@ -239,7 +240,7 @@ pub struct ManagedUnit {
     /// package in this list is shown as the version of the service.
     pub packages: Vec<PackageName>,
     /// The managed files that the unit reads. Changing one restarts the unit.
-    pub reads: Vec<HostPath>,
+    pub reads: Interned<Vec<HostPath>>,
     /// The roles that this unit depends on. Their units must be healthy on all hosts before this unit starts.
     pub needs: Vec<RoleName>,
     /// Whether the unit is a member of a quorum.

@@ -23,6 +23,15 @@ impl<T: FromIterator<A>, A> FromIterator<A> for Interned<T> {
     }
 }
 
+impl<'a, T> IntoIterator for &'a Interned<Vec<T>> {
+    type Item = &'a T;
+    type IntoIter = std::slice::Iter<'a, T>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.iter()
+    }
+}
+
 impl<T> Deref for Interned<T> {
     type Target = T;
 

@@ -206,7 +206,7 @@ mod tests {
             blocks: BTreeMap::new(),
             system: Vec::new(),
             flag_folders: Vec::new(),
-            facts: Vec::new(),
+            facts: Default::default(),
             looked_at: Vec::new(),
             holds_packages: true,
             scripts: Default::default(),

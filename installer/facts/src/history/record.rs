@@ -18,8 +18,8 @@ use config::resolve::{Cluster, Member};
 use config::roles::{PathRef, Where};
 use model::diagnostic::{Spanned, few};
 use model::{
-    AccountName, Digest, Format, HostName, HostPath, Nevra, PackageName, RoleName, SettingName, UnitName,
-    UrlPath,
+    AccountName, Digest, Format, HostName, HostPath, Interned, Nevra, PackageName, RoleName, SettingName,
+    UnitName, UrlPath,
 };
 use policy::Policy;
 use repository::{BuiltPackage, PackageSet};
@@ -126,7 +126,7 @@ struct RecordedUnit {
     name: UnitName,
     role: RoleName,
     packages: Vec<PackageName>,
-    reads: Vec<HostPath>,
+    reads: Interned<Vec<HostPath>>,
     health: Vec<HealthCheck>,
 }
 
@@ -442,7 +442,7 @@ impl RecordedUnit {
             name,
             role,
             packages: Vec::new(),
-            reads: Vec::new(),
+            reads: Default::default(),
             health: Vec::new(),
             needs: Vec::new(),
             quorum: false,

@@ -249,7 +249,7 @@ impl<'a> Work<'_, 'a> {
             blocks: std::mem::take(&mut self.blocks),
             system,
             flag_folders: roles.iter().flat_map(|role| &role.flag_folders).map(flag_directory).collect(),
-            facts,
+            facts: facts.into(),
             looked_at: looked_at.into_iter().cloned().collect(),
             scripts: Arc::new(scripts),
             keys: Vec::new(),

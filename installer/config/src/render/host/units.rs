@@ -29,7 +29,7 @@ pub(super) fn add_left(cluster: &Cluster, hosts: &mut [DesiredHost]) {
     // These units are only stopped, so they need no packages, files or settings.
     let stopped = |unit: &ManagedUnit| ManagedUnit {
         packages: Vec::new(),
-        reads: Vec::new(),
+        reads: Default::default(),
         needs: Vec::new(),
         settings: Vec::new(),
         first_start: None,

@@ -441,7 +441,7 @@ pub(crate) fn desired(name: &str, files: &BTreeMap<u8, u8>, wanted: &[bool]) -> 
         blocks: BTreeMap::new(),
         system: Vec::new(),
         flag_folders: Vec::new(),
-        facts: Vec::new(),
+        facts: Default::default(),
         looked_at: Vec::new(),
         holds_packages: true,
         scripts: Default::default(),
