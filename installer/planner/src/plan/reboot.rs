@@ -87,8 +87,9 @@ pub(crate) fn outages(cluster: &Cluster, desired: &DesiredHost, facts: &Facts) -
         outages
             .push(format!("{down} will be down until the host is back, because no other host can take over"));
     }
-    let leads = leaders(&desired.units, facts).iter().any(|unit| unit.role.as_str() == "mesos-master");
-    if leads && cluster.with_role("mesos-dns").next().is_some() {
+    let master = installed(desired, facts).find(|unit| unit.role.as_str() == "mesos-master");
+    let elects = |unit| is_indispensable(cluster, unit) || leaders(&desired.units, facts).contains(&unit);
+    if master.is_some_and(elects) && cluster.with_role("mesos-dns").next().is_some() {
         outages
             .push("task names will not resolve for 10 to 30 s after the next master is elected".to_owned());
     }
