@@ -137,7 +137,7 @@ fn loss(host: &HostName, seen: String, remedy: &str, is_accepted: bool) -> Findi
     match is_accepted {
         true => Finding::new(CHECK, Some(host), Level::Warned, seen),
         false => Finding::new(CHECK, Some(host), Level::Failed, seen)
-            .with_remedy(format!("{remedy} Pass `--abandon-volumes` to continue without the volumes.")),
+            .with_remedy(format!("{remedy} Pass `--abandon-volumes` to accept the loss.")),
     }
 }
 
@@ -259,7 +259,7 @@ impl Threat {
             ),
             Self::Left => (
                 format!("the volumes of {whose} would be left behind in the agent's work directory"),
-                "Back up the data in these volumes first, or move it afterwards: docs/volumes.md#retire-a-host.",
+                "Back up the data in these volumes first, or move it: docs/volumes.md#retire-a-host.",
             ),
             Self::Forgotten(time) => (
                 format!(
