@@ -98,17 +98,19 @@ pub fn runs(app: &App, exited: &[Answer]) -> Vec<TaskRun> {
     let last = dead.into_iter().max_by(|one, other| one.0.cmp(&other.0).then(one.1.total_cmp(&other.1)));
     let last = last.filter(|(has_died, ..)| *has_died || app.live_tasks().next().is_none()).map(
         |(_, _, task, host)| {
-            let later = usize::from(app.live_tasks().any(|live| live.id == task));
-            TaskRun { task, host, is_over: true, later }
+            let is_relaunched = app.has_volumes() && app.live_tasks().any(|live| live.id == task);
+            TaskRun { task, host, is_over: true, later: usize::from(is_relaunched) }
         },
     );
-    let live = app.live_tasks().map(|it| TaskRun {
+    // Marathon's list can be older than the masters'.
+    let has_exited = |id: &str| last.as_ref().is_some_and(|run| run.task == id && run.later == 0);
+    let live = app.live_tasks().filter(|it| !has_exited(&it.id)).map(|it| TaskRun {
         task: it.id.clone(),
         host: it.host.clone(),
         is_over: false,
         later: 0,
     });
-    last.into_iter().chain(live).filter(|run| is_plain(&run.task) && !run.task.contains('/')).collect()
+    last.iter().cloned().chain(live).filter(|run| is_plain(&run.task) && !run.task.contains('/')).collect()
 }
 
 /// Reads the stdout or stderr file of one task incrementally, remembering the position between reads.
@@ -185,9 +187,11 @@ mod tests {
     use super::super::view::tests::{http, typed};
     use super::*;
 
-    /// The runs of an application with these live tasks, whose task `web.failed` failed at second 10.
+    /// The runs of an application with these live tasks, whose task `web.failed` has a volume and failed at second 10.
     fn shown(live: &[&str], completed: &[(&str, &str, f64)]) -> Vec<String> {
-        let tasks: Vec<Value> = live.iter().map(|id| json!({"id": id, "host": "a"})).collect();
+        let volumes = |id: &str| Vec::from_iter((id == "web.failed").then(|| json!({"persistenceId": "v"})));
+        let task = |id: &&str| json!({"id": id, "host": "a", "stagedAt": "", "localVolumes": volumes(id)});
+        let tasks: Vec<Value> = live.iter().map(task).collect();
         let failure = json!({"taskId": "web.failed", "host": "a", "timestamp": "1970-01-01T00:00:10Z"});
         let completed = completed.iter().map(|(id, state, time)| json!({"id": id, "slave_id": "1", "state": state, "statuses": [{"timestamp": time}]}));
         let state = json!({"slaves": [{"id": "1", "hostname": "a"}], "frameworks": [{"completed_tasks": completed.collect::<Vec<_>>()}]});
@@ -209,6 +213,11 @@ mod tests {
             ["web.failed 1", "web.failed 0"],
             "it was launched again on its volume"
         );
+    }
+
+    #[test]
+    fn a_task_that_marathon_still_lists_is_shown_once_after_it_has_exited() {
+        assert_eq!(shown(&["web.1", "web.2"], &[("web.1", "TASK_FAILED", 20.0)]), ["web.1 0", "web.2 0"]);
     }
 
     #[test]
