@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use camino::Utf8PathBuf;
+use camino::{Utf8Path, Utf8PathBuf};
 
 use super::{Data, File};
 use model::Digest;
@@ -49,6 +49,14 @@ impl Data {
             original.as_ref().is_none_or(|original| original.bytes != file.bytes)
         })
         .collect()
+    }
+
+    /// Whether the file exists, and has the content of the embedded file with that path.
+    pub fn is_built_in(&self, path: impl AsRef<Utf8Path>) -> bool {
+        self.file(path.as_ref()).is_ok_and(|file| match &file.bytes {
+            Cow::Borrowed(_) => true,
+            Cow::Owned(bytes) => Self::built_in().bytes(path).is_ok_and(|original| original == bytes),
+        })
     }
 
     /// The names of the files that override an embedded file with different content.

@@ -281,7 +281,7 @@ impl Question {
 /// same line `# runs-in: NAME` run in one process, one at a time. They must wait for the same service or for none, initialise
 /// their variables, and leave the shell's options, traps and directory as they were.
 pub(super) fn script_record(kind: &str, id: impl Display, timeout: Duration, script: &str) -> String {
-    let name = script.lines().find_map(|line| line.strip_prefix("# runs-in: "));
+    let name = script.lines().find_map(|line| line.strip_prefix(config::shell::RUNS_IN));
     let name = name.filter(|name| !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_lowercase()));
     let process = name.map(|name| format!("process\t{name}\n")).unwrap_or_default();
     format!("{process}{kind}\t{id}\t{}\t{}\n", timeout.as_secs(), escaped(script.as_bytes()))

@@ -5,10 +5,10 @@ use std::sync::LazyLock;
 
 use super::{context, former_names};
 use crate::roles::{Catalogue, Role};
-use crate::shell::Library;
+use crate::shell::{Library, RUNS_IN};
 use data::template::{Shape, Template};
 use data::{Data, DataError};
-use model::diagnostic::{Diagnostic, Diagnostics, Place, suggestion};
+use model::diagnostic::{Diagnostic, Diagnostics, Place, Source, suggestion};
 
 /// All templates that roles refer to, by their paths under `templates/`.
 #[derive(Debug, Clone)]
@@ -167,7 +167,8 @@ pub fn built_in_library() -> &'static Library {
 }
 
 fn load(data: &Data, name: &str, place: &Place) -> Result<Template, Diagnostic> {
-    let source = data.text(format!("templates/{name}")).map_err(|error| match error {
+    let path = format!("templates/{name}");
+    let source = data.text(&path).map_err(|error| match error {
         DataError::Missing(_) => {
             let names: Vec<&str> = data
                 .below("templates")
@@ -182,5 +183,26 @@ fn load(data: &Data, name: &str, place: &Place) -> Result<Template, Diagnostic> 
         }
         _ => Diagnostic::new(place, format!("template `{name}` is not a text file")).help("save it as UTF-8"),
     })?;
+    // Only built-in scripts are known to be safe in a shared shell. The replacement keeps the positions of errors.
+    if source.text().contains(RUNS_IN) && !data.is_built_in(&path) {
+        return Template::parse(&Source::new(source.name(), source.text().replace(RUNS_IN, "# ignored: ")));
+    }
     Template::parse(&source)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_edited_copy_of_a_script_gets_its_own_shell() {
+        let path = "templates/host/audit.fact";
+        let mut data = Data::built_in();
+        let original = data.text(path).unwrap();
+        for (added, is_shared) in [("", true), ("cd /\n", false)] {
+            data.insert(path, format!("{}{added}", original.text()));
+            let template = load(&data, "host/audit.fact", &original.place(0..0)).unwrap();
+            assert_eq!(template.source().text().contains(RUNS_IN), is_shared);
+        }
+    }
 }

@@ -5,6 +5,9 @@ mod library;
 pub use library::Library;
 pub use library::called_once;
 
+/// The start of the line that names the shell which a built-in script shares with others.
+pub const RUNS_IN: &str = "# runs-in: ";
+
 /// `enter DIRECTORY`: safely changes to a directory, even if other users can write to its parent directories.
 pub const ENTER: &str = include_str!("enter.sh");
 /// Shell functions for the package "hold", the configuration that excludes the cluster's packages from system updates.
