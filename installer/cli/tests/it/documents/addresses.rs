@@ -9,6 +9,7 @@ use testkit::page::{Page, root};
 const RELEASED: &[(&str, &str)] = &[
     ("backup.md", "emergencies.md#erased-masters"),
     ("backup.md#new-hosts", "emergencies.md#on-new-hosts"),
+    ("building.md#adding-a-release", "specs/releases"),
     ("building.md#extending-a-key", "--quick-set-expire"),
     ("building.md#revisions", "`revision`"),
     ("credentials.md", "# A lost password of ZooKeeper"),
@@ -23,6 +24,8 @@ const RELEASED: &[(&str, &str)] = &[
     ("maintenance.md#when-a-run-stops", "--timeout"),
     ("members.md#restoring-a-backup", "emergencies.md#erased-masters"),
     ("policy.md", "[netgroups."),
+    ("routing.md#changing-the-pool", "`ip_pool`"),
+    ("routing.md#routers-and-route-reflectors", "calico_bgp_peers"),
     ("security.md", "tls.md#enabling-tls-for-a-running-cluster"),
     ("security.md", "tls.md#replacing-the-ca"),
     ("team.md", "# Parting two clusters"),
@@ -31,6 +34,10 @@ const RELEASED: &[(&str, &str)] = &[
     ("tls.md", "# If the CA's key is lost"),
     ("tls.md", "# Replacing the CA"),
     ("vagrant.md", "vagrant up"),
+    ("volumes.md#a-lost-volume", "apps recover"),
+    ("volumes.md#changes", "--abandon-volumes"),
+    ("volumes.md#owners", "mesos_user"),
+    ("volumes.md#retire-a-host", "roles = []"),
 ];
 
 /// The entries of troubleshooting.md that releases link to: first for errors, then for the checks of `verify`.
@@ -44,7 +51,8 @@ const RELEASED_ENTRIES: &str = "
     marathon-leader marathon-registered mesos-agent-containerizers mesos-agent-registered mesos-followers mesos-leader
     mounts network-module-active no-drift packets-forwarded policy-reach policy-rules reachable running-version services-healthy
     strangers-refused task-addresses task-reach task-runs tasks-known tasks-removed tls-authority tls-expiry
-    unfinished-restore unfinished-run volumes-in-use zookeeper-leader";
+    unfinished-restore unfinished-run volumes-in-use zookeeper-leader
+    dns-missing firewall pool-space";
 
 /// Pages of Mesos' own manual, which comments cite.
 const OF_MESOS: [&str; 2] = ["monitoring.md", "operational-guide.md"];

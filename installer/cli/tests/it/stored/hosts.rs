@@ -21,12 +21,15 @@ use super::{Directory, LATER, RELEASES, assert_later, json, path, text};
 
 /// The cluster that the files are from, after a replacement in its inventory, and its first master.
 fn lab(from: &str, to: &str) -> (Cluster, DesiredHost) {
+    cluster_and_master(&text("3458756", "inventories/lab-tls.toml").replacen(from, to, 1))
+}
+
+fn cluster_and_master(inventory: &str) -> (Cluster, DesiredHost) {
     let data = Data::load(Some(&path("3458756", "site/banner"))).unwrap();
-    let inventory = text("3458756", "inventories/lab-tls.toml").replacen(from, to, 1);
     let hosts =
-        testkit::fixtures::rendered(&inventory, &data).unwrap_or_else(|diagnostics| panic!("{diagnostics}"));
+        testkit::fixtures::rendered(inventory, &data).unwrap_or_else(|diagnostics| panic!("{diagnostics}"));
     let master = hosts.into_iter().find(|host| host.host.as_str() == "master-1").unwrap();
-    (testkit::fixtures::resolve(&inventory, &data).0, master)
+    (testkit::fixtures::resolve(inventory, &data).0, master)
 }
 
 fn receipt(release: &str) -> Receipt {
@@ -123,7 +126,11 @@ fn read(record: &Json, (cluster, desired): &(Cluster, DesiredHost)) -> Result<Ea
 fn records_of_all_formats_open_whole() {
     let lab = lab("", "");
     let moved = self::lab("225.101", "196.101");
-    let five = RELEASES[2..].iter().map(|release| (json(release, "record.json"), *release, &moved));
+    // A rollback takes the firewall's addresses from the current inventory.
+    let with_firewall = cluster_and_master(&text("0.6.0", "inventories/policy.toml"));
+    let labs = [&moved; 4].into_iter().chain(std::iter::repeat(&with_firewall));
+    let five =
+        RELEASES[2..].iter().zip(labs).map(|(release, lab)| (json(release, "record.json"), *release, lab));
     for (record, version, lab) in records().map(|record| (record, "0.1.0", &lab)).into_iter().chain(five) {
         let EarlierState { origin, desired, packages, .. } = read(&record, lab).unwrap();
         let then = record.get("desired").unwrap_or(&record);
