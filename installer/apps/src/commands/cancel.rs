@@ -5,6 +5,8 @@
 
 use std::time::Duration;
 
+use serde_json::Value;
+
 use super::session::Session;
 use crate::api::Call;
 use crate::hosts::PAUSE;
@@ -69,6 +71,17 @@ pub(super) fn clear(session: &mut Session<'_>, app: &App, next: Next) -> Result<
         "the deployment was cancelled, but its failed tasks have not exited",
         "Check their agents with `status`, and run the command again.",
     ))
+}
+
+/// The help for an update that has failed, if [`clear`] may have scaled the app down from its definition `before`.
+pub(super) fn lowered_instances(before: &Value, force: bool) -> Option<String> {
+    let app = App::read(before).unwrap_or_default();
+    (is_needed(&app, force) && (app.serving_tasks().count() as u64) < app.instances).then(|| {
+        format!(
+            "`instances` may have been lowered from {}: launch the app without --keep-instances",
+            app.instances
+        )
+    })
 }
 
 fn surplus(app: &App) -> usize {

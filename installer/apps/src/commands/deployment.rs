@@ -152,10 +152,15 @@ impl Deployment {
     ) -> Result<Outcome, MarathonError> {
         let id = &app.id();
         if let Some(current) = session.marathon.definition(session.hosts, id)? {
-            return self.update(
-                session,
-                &Update { wanted: &kept(app, &current, keeps_instances), current: &current },
-            );
+            let update = Update { wanted: &kept(app, &current, keeps_instances), current: &current };
+            let mut outcome =
+                self.update(session, &update).unwrap_or_else(|error| Outcome::of_error(id, &error));
+            if !outcome.is_ok()
+                && let Some(help) = cancel::lowered_instances(&current, self.options.force)
+            {
+                outcome.text = outcome.text.with_help(help);
+            }
+            return Ok(outcome);
         }
         session.hosts.report(Event::Changes { app: id, heading: "creating the app", lines: &[] });
         if let Some(note) = advice::volume_owner(app) {

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::deployment::{DeployOptions, Deployment, Replaced};
+use super::deployment::{DeployOptions, Deployment, Replaced, kept};
+use super::launch::LaunchOptions;
 use super::outcome::{AppOutcome, Outcome};
 use super::session::Session;
 use crate::api::Call;
@@ -20,14 +21,14 @@ pub(super) fn roll_back(
     session: &mut Session<'_>,
     failed: Outcome,
     replaced: Option<&Replaced>,
-    timeout: Duration,
+    options: LaunchOptions,
 ) -> Outcome {
-    let previous = match previous(session, &failed.id, replaced) {
+    let previous = match previous(session, &failed.id, replaced, options.keeps_instances) {
         Ok(previous) => previous,
         Err(why) => return Outcome { text: failed.text.and(why.prefixed("not rolled back: ")), ..failed },
     };
     session.progress(format!("rolling {} back to its previous definition", failed.id));
-    let timeout = timeout.max(SHORTEST_TIMEOUT);
+    let timeout = options.deploy.timeout.max(SHORTEST_TIMEOUT);
     let mut deployment = Deployment::new(session, DeployOptions { force: true, waits: true, timeout });
     let Some(back) = deployment.launch(session, &[previous], &Dependencies::default(), false).pop() else {
         return failed;
@@ -44,6 +45,7 @@ fn previous(
     session: &mut Session<'_>,
     id: &str,
     replaced: Option<&Replaced>,
+    keeps_instances: bool,
 ) -> Result<AppDefinition, Explanation> {
     let Replaced { before, version } = replaced.ok_or("the app has no previous definition")?;
     let now = session.marathon.app(session.hosts, id, Duration::ZERO)?;
@@ -64,5 +66,6 @@ fn previous(
     };
     let mut definitions = Definitions::default();
     let previous = definitions.add(definition).ok().and_then(|()| definitions.apps.pop());
-    previous.filter(|app| app.id() == id).ok_or_else(|| "the previous definition is invalid".into())
+    let previous = previous.filter(|app| app.id() == id).ok_or("the previous definition is invalid")?;
+    Ok(kept(&previous, before, keeps_instances))
 }

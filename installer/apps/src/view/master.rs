@@ -122,7 +122,7 @@ impl Master {
     ///
     /// # Errors
     /// A response is truncated, or there is not exactly one elected master.
-    pub fn elected<'a>(answers: impl IntoIterator<Item = &'a Answer>) -> Result<Self, &'static str> {
+    pub(crate) fn elected<'a>(answers: impl IntoIterator<Item = &'a Answer>) -> Result<Self, &'static str> {
         let answers = Vec::from_iter(answers);
         if answers.iter().any(|answer| answer.is_truncated()) {
             return Err("a master's /state exceeds the limit of 16 MiB");

@@ -100,6 +100,28 @@ fn a_rollback_returns_to_the_version_that_served_wherever_it_is_stopped() {
 }
 
 #[test]
+fn a_rollback_keeps_the_instances_if_the_launch_does() {
+    let mut model = after_a_bad_version(&app("bad", 3, 1.0));
+    model.launch(&app("bad", 1, 1.0), LaunchOptions { rolls_back: true, keeps_instances: true, ..FORCE });
+    assert_eq!(model.commands(), ["good"; 3]);
+}
+
+#[test]
+fn a_forced_launch_that_leaves_the_app_scaled_down_says_so() {
+    let mut lowered = 0;
+    for step in 0..20 {
+        let mut model = after_a_bad_version(&app("bad", 2, 0.5));
+        model.fake.planned = Some((Fault::Kill, step));
+        let outcome = model.launch(&app("fixed", 2, 0.5), FORCE);
+        if model.definition()["instances"] == 1 {
+            assert!(outcome.text.to_string().contains("lowered from 2"), "{outcome:?}");
+            lowered += 1;
+        }
+    }
+    assert!(lowered > 0);
+}
+
+#[test]
 fn only_a_failed_change_is_rolled_back() {
     let created = Model::default().launch(&app("bad", 1, 1.0), ROLLBACK);
     assert_outcome(&created, AppOutcome::Waiting, "no previous definition");
