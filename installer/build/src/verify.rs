@@ -89,10 +89,10 @@ fn open(directory: &Utf8Path, request: &Request<'_>) -> Result<PackageSet, Build
         ))),
         several => {
             let names: Vec<_> = several.iter().map(|path| format!("  {path}")).collect();
-            Err(fail(
-                format!("The directory contains several builds; pass one of them:\n{}", names.join("\n"))
-                    .into(),
-            ))
+            Err(fail(Explanation::new(
+                "The directory contains several builds.",
+                format!("Pass one of them:\n{}", names.join("\n")),
+            )))
         }
     }
 }

@@ -87,8 +87,7 @@ impl SourceFile {
                     .map_err(|source| SourceError::io(format!("copying {path} to {target}"), source))?;
                 // Verify the copy, because other users may have write access to the original's directory.
                 if digest_of(&target)? != self.digest {
-                    let changed =
-                        io::Error::other("the file changed after it was verified: run the command again");
+                    let changed = io::Error::other("the file changed after it was verified");
                     return Err(SourceError::io(format!("reading {path}"), changed));
                 }
             }
