@@ -16,6 +16,8 @@ use super::{Cancel, Connect, Host, HostError, Progress};
 /// after a failure.
 pub struct Connections<'a> {
     lent: BTreeMap<HostName, Result<&'a mut dyn Host, Explanation>>,
+    /// The last error of a lent connection.
+    failure: Option<HostError>,
     connect: Option<&'a dyn Connect>,
     opened: BTreeMap<HostName, Box<dyn Host + 'a>>,
     /// The hosts that may be connected to; `None` for all.
@@ -29,6 +31,7 @@ impl<'a> Connections<'a> {
     pub(crate) fn new(connect: Option<&'a dyn Connect>, cancel: &Cancel) -> Self {
         Self {
             lent: BTreeMap::new(),
+            failure: None,
             connect,
             opened: BTreeMap::new(),
             selected: None,
@@ -59,7 +62,7 @@ impl<'a> Connections<'a> {
         work: impl FnOnce(&mut dyn Host) -> Result<T, HostError>,
     ) -> Result<T, Explanation> {
         let result = match self.lent.get_mut(name) {
-            Some(Ok(host)) => work(&mut **host).map_err(|error| error.explanation()),
+            Some(Ok(host)) => work(&mut **host).map_err(|error| self.failure.insert(error).explanation()),
             Some(Err(why)) => Err(why.clone()),
             None => self.open(name).and_then(|mut host| {
                 let result = work(host.as_mut())?;
@@ -130,7 +133,10 @@ pub(super) fn run_procedure(
         }
     };
     let mut hosts = Connections::new(others, cancel).lend(procedure.host(), Ok(host)).reporting(&mut report);
-    Ok(procedure.run(&mut hosts, drains)?)
+    procedure.run(&mut hosts, drains).map_err(|stop| match (stop, hosts.failure) {
+        (Stop::Host(_), Some(error)) if error.is_unreachable() => error,
+        (stop, _) => stop.into(),
+    })
 }
 
 impl From<Stop> for HostError {
