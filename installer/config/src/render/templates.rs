@@ -153,10 +153,15 @@ fn check_names(template: &Template, shape: &Shape, diagnostics: &mut Diagnostics
     diagnostics.extend(wrong.into_iter().map(|diagnostic| at(&unknown, &diagnostic).unwrap_or(diagnostic)));
 }
 
-/// Loads the shell functions in `templates/lib/` that scripts can call.
+/// Loads the shell functions in `templates/lib/` that scripts can call. An operator's copy of a file replaces only the
+/// functions that it defines, since it may be older than the scripts.
 pub fn library(data: &Data) -> Library {
-    let paths = data.below("templates/lib").filter(|path| path.extension() == Some("sh"));
-    let files: Vec<_> = paths.filter_map(|path| data.bytes(path).ok()).map(String::from_utf8_lossy).collect();
+    let built_in = Data::built_in();
+    let paths = || data.below("templates/lib").filter(|path| path.extension() == Some("sh"));
+    let originals =
+        paths().filter(|path| !data.is_built_in(path)).filter_map(|path| built_in.bytes(path).ok());
+    let files = originals.chain(paths().filter_map(|path| data.bytes(path).ok()));
+    let files: Vec<_> = files.map(String::from_utf8_lossy).collect();
     Library::new(files.iter().map(|file| file.trim_start_matches('\u{feff}')))
 }
 
@@ -193,6 +198,14 @@ fn load(data: &Data, name: &str, place: &Place) -> Result<Template, Diagnostic> 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_copy_of_a_library_file_keeps_the_functions_that_it_lacks() {
+        let mut data = Data::built_in();
+        data.insert("templates/lib/http.sh", "http_ask() { own; }\n");
+        let script = library(&data).link("http_get");
+        assert!(script.starts_with("http_ask() { own; }\nhttp_get() {"), "{script}");
+    }
 
     #[test]
     fn an_edited_copy_of_a_script_gets_its_own_shell() {
