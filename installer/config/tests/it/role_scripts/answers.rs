@@ -505,6 +505,18 @@ fn only_the_records_of_the_clusters_own_former_agents_are_to_be_deleted() {
 }
 
 #[test]
+fn only_a_lost_session_with_a_peer_is_drift() {
+    let services = Services::new(Form::Recorded, Vec::new());
+    for (kind, expected) in [("mesh", "established as AS 7"), ("peer", "down: a (peer, AS 7): Idle")] {
+        let host = format!(
+            "wanted='established as AS 7'\nread_node_settings() {{ node_as=7; }}\nread_declared_peers() {{ :; }}\n\
+             bgp_sessions() {{ echo 'a ({kind}, AS 7): Idle'; }}"
+        );
+        assert_eq!(services.ask(&script("calico-node/bgp-sessions.read", &host)).unwrap(), expected);
+    }
+}
+
+#[test]
 fn an_unwanted_user_stays_only_for_a_listed_host_that_still_has_records() {
     for (inputs, role, stays) in [
         ("RETIRED_HOSTS=a", "a-1", "0"),
