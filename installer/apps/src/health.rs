@@ -168,7 +168,8 @@ fn applications(view: &View) -> Vec<Finding> {
         let is_clusters = matches!(view.obstacle(app), Some(Obstacle::Cluster(_)));
         Some(Finding::new(APPLICATIONS, None, if is_clusters { Level::Failed } else { Level::Warned }, seen))
     };
-    let mut findings: Vec<Finding> = view.apps.iter().filter_map(finding).collect();
+    let mut findings: Vec<Finding> =
+        view.apps.iter().filter_map(|app| finding(app).or_else(|| shared_agent(app))).collect();
     if findings.is_empty() && !view.apps.is_empty() {
         let seen = format!("{} checked, none crashing or stuck", quantity(view.apps.len(), "application"));
         return vec![Finding::proof(APPLICATIONS, None, true, seen)];
@@ -184,6 +185,17 @@ fn applications(view: &View) -> Vec<Finding> {
         ));
     }
     findings
+}
+
+/// Marathon can reserve two volumes on one agent in spite of the constraint, and their tasks then stay there.
+fn shared_agent(app: &App) -> Option<Finding> {
+    app.constraints.iter().find(|words| *words == &["hostname", "UNIQUE"])?;
+    let mut hosts = BTreeSet::new();
+    let second = app.live_tasks().find(|task| !task.local_volumes.is_empty() && !hosts.insert(&task.host))?;
+    let seen = format!("{} has several replicas on {} in spite of `hostname:UNIQUE`", app.id, second.host);
+    let help = "To separate them, scale down until only one runs there, run `apps recover --release`, and scale up \
+        by one instance at a time. The new replicas start on empty volumes.";
+    Some(Finding::new(APPLICATIONS, None, Level::Warned, seen).with_remedy(help))
 }
 
 fn unfinished_recovery(app: &str) -> Finding {

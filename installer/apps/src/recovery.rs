@@ -109,8 +109,13 @@ impl Recovery {
         if app.live_tasks().any(|task| old.contains(&task.id.as_str())) {
             return Step::Obsolete;
         }
-        if !old.is_empty() {
-            return Step::Send(Call::release(&old));
+        // Marathon ignores reservations in constraints (`meetsAllConstraints` in ResourceMatcher.scala of 1.1.5), so
+        // replicas that it replaces together can end up on one agent. These are released one at a time instead.
+        let queued =
+            ids(&|task| self.targets.is_empty() && task.is_suspended() && is_among(&self.sources, task));
+        let unqueued = Vec::from_iter(old.into_iter().filter(|id| !queued.contains(id)));
+        if !unqueued.is_empty() {
+            return Step::Send(Call::release(&unqueued));
         }
         if self.sources.is_empty() {
             let is_stopped = !self.targets.is_empty() && self.is_lowered(app);
@@ -120,7 +125,11 @@ impl Recovery {
                 Step::Finish
             };
         }
-        let is_new = |task: &Task| !self.untouched.contains(&task.id) && !task.local_volumes.is_empty();
+        let is_new = |task: &Task| {
+            !self.untouched.contains(&task.id)
+                && !task.local_volumes.is_empty()
+                && !is_among(&self.sources, task)
+        };
         if self.targets.is_empty() {
             // Find the new tasks that Marathon has launched on replacement volumes. Include a task that has already
             // failed, because a task that crashes on an empty volume is rarely seen running.
@@ -131,7 +140,11 @@ impl Recovery {
                 .tasks
                 .iter()
                 .filter(|task| is_new(task) && !task.is_lost() && (task.is_live() || has_failed(task)));
-            return match paired(&self.sources, launched.map(Holder::of).collect()) {
+            let launched = Vec::from_iter(launched.map(Holder::of));
+            if !queued.is_empty() && launched.len() + queued.len() >= self.sources.len() {
+                return Step::Send(Call::release(&queued[..1]));
+            }
+            return match paired(&self.sources, launched) {
                 Some(targets) => Step::Record(Self { targets, ..self.clone() }),
                 None => Step::Wait("Marathon to launch a task on a replacement volume"),
             };

@@ -121,6 +121,17 @@ fn the_steps_follow_from_the_state() {
 }
 
 #[test]
+fn replicas_are_replaced_one_at_a_time() {
+    let (first, second) = (task("first", "d", 1, ""), task("second", "d", 2, ""));
+    let with = |other: Value| app(2, &[other, second.clone()]);
+    let recovery = plan(&with(first.clone()), Choice::default()).unwrap().unwrap();
+    assert_eq!(recovery.next(&with(first), false), Step::Send(Call::release(&["db.first"])));
+    assert!(matches!(recovery.next(&with(task("new", "a", 5, "")), false), Step::Wait(_)));
+    let replaced = with(task("new", "a", 5, "RUNNING"));
+    assert_eq!(recovery.next(&replaced, false), Step::Send(Call::release(&["db.second"])));
+}
+
+#[test]
 fn a_record_cannot_lead_out_of_the_volumes() {
     let recovery = plan(&app(1, &[task("lost", "a", 1, "LOST")]), Choice::default()).unwrap().unwrap();
     let text = serde_json::to_string(&recovery).unwrap();

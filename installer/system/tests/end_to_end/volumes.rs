@@ -46,6 +46,8 @@ pub(crate) fn data_outlasts_a_reboot_or_its_loss_is_named(lab: &mut Lab) {
     lab.give_marathon_a_role("db");
     let plain = json!({"id": "/plain", "cmd": "exec sleep 360003", "cpus": 0.1, "mem": 32, "instances": 2,
         "constraints": [["hostname", "UNIQUE"]]});
+    // Marathon can put volumes that it reserves together on one agent.
+    lab.launch_file(&store(1)).exit(0);
     lab.launch_file(&json!([store(2), plain])).exit(0);
     let born = lab.on("agent-1", BORN);
 

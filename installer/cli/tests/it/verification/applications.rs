@@ -17,7 +17,8 @@ fn findings(listed: &[Value], known: &[&str], containers: &str) -> Vec<Finding> 
     world.says(
         "m3",
         &Call::apps().path,
-        http(&json!({"apps": [{"id": "/web", "instances": 1, "tasks": listed}]})),
+        http(&json!({"apps": [{"id": "/web", "instances": 1, "tasks": listed,
+            "constraints": [["hostname", "UNIQUE"]]}]})),
     );
     world.says("m3", "date +%s", text("120"));
     let agent = world.desired.last().unwrap();
@@ -55,6 +56,14 @@ fn after_a_power_loss_it_says_until_when_the_master_waits() {
         of_known_agent.remedy.unwrap(),
         "Marathon replaces these tasks at its next task reconciliation, which by default runs every 30 s."
     );
+}
+
+#[test]
+fn replicas_that_share_an_agent_against_their_constraint_are_warned_of() {
+    let ids = ["web.1", "web.2"];
+    let mut listed = ids.map(|id| task(id, "new", "TASK_RUNNING"));
+    listed.iter_mut().for_each(|task| task["localVolumes"] = json!([{"persistenceId": task["id"]}]));
+    assert!(problem(findings(&listed, &ids, "0")).seen.starts_with("/web has several replicas on a1"));
 }
 
 #[test]
