@@ -86,7 +86,7 @@ fn deploy(
             return outcome;
         }
         let replaced = deployment.replaced.get(&outcome.id);
-        roll_back(session, outcome, replaced, options)
+        roll_back(session, outcome, replaced, options.deploy.timeout, options.keeps_instances)
     };
     outcomes.into_iter().map(settle).collect()
 }

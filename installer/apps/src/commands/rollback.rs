@@ -5,7 +5,6 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::deployment::{DeployOptions, Deployment, Replaced, kept};
-use super::launch::LaunchOptions;
 use super::outcome::{AppOutcome, Outcome};
 use super::session::Session;
 use crate::api::Call;
@@ -21,14 +20,15 @@ pub(super) fn roll_back(
     session: &mut Session<'_>,
     failed: Outcome,
     replaced: Option<&Replaced>,
-    options: LaunchOptions,
+    timeout: Duration,
+    keeps_instances: bool,
 ) -> Outcome {
-    let previous = match previous(session, &failed.id, replaced, options.keeps_instances) {
+    let previous = match previous(session, &failed.id, replaced, keeps_instances) {
         Ok(previous) => previous,
         Err(why) => return Outcome { text: failed.text.and(why.prefixed("not rolled back: ")), ..failed },
     };
     session.progress(format!("rolling {} back to its previous definition", failed.id));
-    let timeout = options.deploy.timeout.max(SHORTEST_TIMEOUT);
+    let timeout = timeout.max(SHORTEST_TIMEOUT);
     let mut deployment = Deployment::new(session, DeployOptions { force: true, waits: true, timeout });
     let Some(back) = deployment.launch(session, &[previous], &Dependencies::default(), false).pop() else {
         return failed;
