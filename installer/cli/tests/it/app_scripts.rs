@@ -141,9 +141,10 @@ fn a_swap_on_one_agent_is_finished_after_its_first_rename() {
 fn output_is_followed_through_rotations_and_restarts() {
     let directory = testkit::directory::for_scripts();
     let agent = Agent::new(directory.path(), "a");
-    let app = App::read(
-        &json!({"id": "/db", "tasks": [{"id": "db.1"}], "lastTaskFailure": {"taskId": "db.1", "host": "a"}}),
-    );
+    // Only a task with a volume is launched again under the same ID.
+    let task = json!({"id": "db.1", "stagedAt": "", "localVolumes": [{"persistenceId": "v"}]});
+    let app =
+        App::read(&json!({"id": "/db", "tasks": [task], "lastTaskFailure": {"taskId": "db.1", "host": "a"}}));
     let [dead, live] = &logs::runs(&app.unwrap(), &[])[..] else { panic!() };
     let after = |reader: &mut Reader, change: &str| {
         let runs = "slaves/S0/frameworks/F/executors/db.1/runs";
