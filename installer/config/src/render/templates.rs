@@ -97,7 +97,8 @@ impl Templates {
             {
                 let name = named.as_str();
                 if !templates.by_name.contains_key(name) && !broken.contains(&name) {
-                    match load(data, name, &named.place) {
+                    let is_script = role.files.iter().all(|file| file.template.as_str() != name);
+                    match load(data, name, &named.place, is_script) {
                         Ok(template) => {
                             let reads = Reads::new(&template);
                             templates.by_name.insert(name.to_owned(), RoleTemplate { template, reads });
@@ -171,7 +172,7 @@ pub fn built_in_library() -> &'static Library {
     &LIBRARY
 }
 
-fn load(data: &Data, name: &str, place: &Place) -> Result<Template, Diagnostic> {
+fn load(data: &Data, name: &str, place: &Place, is_script: bool) -> Result<Template, Diagnostic> {
     let path = format!("templates/{name}");
     let source = data.text(&path).map_err(|error| match error {
         DataError::Missing(_) => {
@@ -189,7 +190,7 @@ fn load(data: &Data, name: &str, place: &Place) -> Result<Template, Diagnostic> 
         _ => Diagnostic::new(place, format!("template `{name}` is not a text file")).help("save it as UTF-8"),
     })?;
     // Only built-in scripts are known to be safe in a shared shell. The replacement keeps the positions of errors.
-    if source.text().contains(RUNS_IN) && !data.is_built_in(&path) {
+    if is_script && source.text().contains(RUNS_IN) && !data.is_built_in(&path) {
         return Template::parse(&Source::new(source.name(), source.text().replace(RUNS_IN, "# ignored: ")));
     }
     Template::parse(&source)
@@ -212,10 +213,12 @@ mod tests {
         let path = "templates/host/audit.fact";
         let mut data = Data::built_in();
         let original = data.text(path).unwrap();
-        for (added, is_shared) in [("", true), ("cd /\n", false)] {
+        for (added, is_script, is_kept) in
+            [("", true, true), ("cd /\n", true, false), ("text\n", false, true)]
+        {
             data.insert(path, format!("{}{added}", original.text()));
-            let template = load(&data, "host/audit.fact", &original.place(0..0)).unwrap();
-            assert_eq!(template.source().text().contains(RUNS_IN), is_shared);
+            let template = load(&data, "host/audit.fact", &original.place(0..0), is_script).unwrap();
+            assert_eq!(template.source().text().contains(RUNS_IN), is_kept);
         }
     }
 }
