@@ -9,7 +9,7 @@ use local::program::ProgramError;
 use model::PackageName;
 use model::diagnostic::{Diagnostic, Diagnostics, Explain, Explanation, suggestion};
 
-/// Why a build failed. The message includes help.
+/// Why a build failed.
 #[derive(Debug, thiserror::Error)]
 pub enum BuildError {
     /// A name, for example of a release or a package, is not known.

@@ -10,7 +10,7 @@ use local::program::ProgramError;
 
 use model::diagnostic::{Explain, Explanation};
 
-/// Why a lab command failed. The message includes help.
+/// Why a lab command failed.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// Required programs or root privileges are missing on this machine.

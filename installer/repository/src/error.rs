@@ -6,7 +6,7 @@ use camino::Utf8PathBuf;
 use local::program::ProgramError;
 use model::diagnostic::{Explain, Explanation};
 
-/// Why a package repository cannot be used. The message includes help.
+/// Why a package repository cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum RepositoryError {
     /// The repository does not contain the release.

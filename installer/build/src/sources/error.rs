@@ -1,5 +1,7 @@
 //! Errors that occur while fetching sources.
 
+use camino::Utf8PathBuf;
+
 use super::lock::Changed;
 use data::DataError;
 use local::IoError;
@@ -7,7 +9,7 @@ use local::program::ProgramError;
 use model::PackageName;
 use model::diagnostic::{Explain, Explanation};
 
-/// Why a source is unavailable. The message includes help.
+/// Why a source is unavailable.
 #[derive(Debug, thiserror::Error)]
 pub enum SourceError {
     /// The source is missing, does not match the release, or has no known checksum.
@@ -29,6 +31,8 @@ pub enum SourceError {
     /// A file differs from its record in the lock file.
     #[error(transparent)]
     Changed(#[from] Changed),
+    #[error("reading {0}: the file changed after it was verified")]
+    Modified(Utf8PathBuf),
     /// A data file below `specs/` is missing or is not text.
     #[error(transparent)]
     Data(#[from] DataError),
@@ -48,6 +52,7 @@ impl Explain for SourceError {
             Self::Data(inner) => inner.explanation(),
             Self::Process(inner) => inner.explanation(),
             Self::Io(inner) => inner.explanation(),
+            Self::Modified(_) => Explanation::new(self.to_string(), "run the command again"),
             Self::Changed(..) => Explanation::of(self),
         }
     }

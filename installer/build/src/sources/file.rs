@@ -1,6 +1,6 @@
 //! Source files, ready for rpmbuild's `SOURCES` directory.
 
-use std::io::{self, BufWriter};
+use std::io::BufWriter;
 
 use camino::{Utf8Path, Utf8PathBuf};
 
@@ -87,8 +87,7 @@ impl SourceFile {
                     .map_err(|source| SourceError::io(format!("copying {path} to {target}"), source))?;
                 // Verify the copy, because other users may have write access to the original's directory.
                 if digest_of(&target)? != self.digest {
-                    let changed = io::Error::other("the file changed after it was verified");
-                    return Err(SourceError::io(format!("reading {path}"), changed));
+                    return Err(SourceError::Modified(path.clone()));
                 }
             }
             Content::Tree { top, files } => {

@@ -22,7 +22,7 @@ use model::diagnostic::Explanation;
 /// Obtains a source for a build; existing downloads are reused.
 ///
 /// # Errors
-/// The source is unavailable or has no known digest. The message includes help.
+/// The source is unavailable or has no known digest.
 pub fn obtain(
     data: &Data,
     wanted: &SourceRequest<'_>,

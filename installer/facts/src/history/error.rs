@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use model::diagnostic::{Explain, Explanation};
 use model::{HostName, HostPath, LaterFormat, RoleName, UnitName};
 
-/// Why a host cannot return to an earlier run. The message includes the help text.
+/// Why a host cannot return to an earlier run.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{}", self.explanation().message)]
 pub enum RecordError {

@@ -6,7 +6,7 @@ use camino::Utf8PathBuf;
 use model::LaterFormat;
 use model::diagnostic::{Explain, Explanation};
 
-/// An error with a backup file. The message includes help.
+/// An error with a backup file.
 #[derive(Debug, thiserror::Error)]
 pub enum ArchiveError {
     /// The file cannot be opened.
