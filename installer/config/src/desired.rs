@@ -55,7 +55,7 @@ pub struct DesiredHost {
     /// Settings of the operating system, in the order in which they are applied.
     pub system: Vec<SystemSetting>,
     /// Flag directories, in which a program reads every file as an option.
-    pub flag_folders: Vec<FlagDirectory>,
+    pub flag_folders: Interned<Vec<FlagDirectory>>,
     /// The "facts" to gather: values that scripts print on the host. The host's roles provide the scripts, and the
     /// roles' requirements are checked against the printed values.
     pub facts: Interned<Vec<HostFact>>,

@@ -77,7 +77,7 @@ pub struct Receipt {
     pub members: Option<Digest>,
     pub roles: Vec<RoleName>,
     /// The required packages, each with its installed NEVRA.
-    pub packages: BTreeMap<PackageName, Nevra>,
+    pub packages: Interned<BTreeMap<PackageName, Nevra>>,
     /// The managed files with their digests.
     pub files: BTreeMap<HostPath, Digest>,
     /// The enabled and started units.
@@ -146,7 +146,7 @@ impl Receipt {
             machine: None,
             members: None,
             roles: Vec::new(),
-            packages: BTreeMap::new(),
+            packages: Interned::default(),
             files: BTreeMap::new(),
             units: Vec::new(),
             readers: Interned::default(),
@@ -198,7 +198,7 @@ impl Receipt {
         for (path, digest) in &other.files {
             self.files.entry(path.clone()).or_insert(*digest);
         }
-        for (name, nevra) in &other.packages {
+        for (name, nevra) in other.packages.iter() {
             self.packages.entry(name.clone()).or_insert_with(|| nevra.clone());
         }
         // Files that `other` writes are no longer in their original state.

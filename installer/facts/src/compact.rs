@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use super::{Facts, FactsQuery, FileFacts, InstalledPackage};
-use model::{HostPath, PackageName, Pool, UnitName};
+use model::{HostPath, Nevra, PackageName, Pool, UnitName};
 
 /// The parts of the facts that are usually the same on all hosts with the same roles.
 #[derive(Default)]
 struct Pools {
     files: Pool<FileFacts>,
     packages: Pool<BTreeMap<PackageName, InstalledPackage>>,
+    recorded_packages: Pool<BTreeMap<PackageName, Nevra>>,
     readers: Pool<BTreeMap<HostPath, Vec<UnitName>>>,
 }
 
@@ -27,6 +28,7 @@ pub(super) fn compact(query: &FactsQuery, facts: &mut Facts) {
     let Some(receipt) = &mut facts.receipt else { return };
     share_paths(query, &mut receipt.files);
     receipt.found_files = receipt.found_files.iter().map(|path| shared(query, path)).collect();
+    POOLS.recorded_packages.intern(&mut receipt.packages);
     POOLS.readers.intern(&mut receipt.readers);
 }
 

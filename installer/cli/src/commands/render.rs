@@ -205,7 +205,7 @@ mod tests {
             address: [10, 0, 0, 1].into(),
             blocks: BTreeMap::new(),
             system: Vec::new(),
-            flag_folders: Vec::new(),
+            flag_folders: Vec::new().into(),
             facts: Default::default(),
             looked_at: Vec::new(),
             holds_packages: true,

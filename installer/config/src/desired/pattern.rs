@@ -1,5 +1,7 @@
 //! Regular expressions in role files.
 
+use std::sync::Arc;
+
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -8,7 +10,10 @@ use model::diagnostic::InvalidValue;
 /// A regular expression.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(try_from = "String")]
-pub struct Pattern(#[schemars(with = "String")] regex::Regex);
+pub struct Pattern(
+    // Each clone of a `Regex` would allocate its own cache pool.
+    #[schemars(with = "String")] Arc<regex::Regex>,
+);
 
 impl Pattern {
     /// Whether the expression matches a part of the text.
@@ -39,7 +44,7 @@ impl TryFrom<String> for Pattern {
         let why = |error: regex::Error| {
             error.to_string().lines().last().unwrap_or_default().trim_start_matches("error: ").to_owned()
         };
-        regex::Regex::new(&text).map(Self).map_err(|error| {
+        regex::Regex::new(&text).map(Arc::new).map(Self).map_err(|error| {
             InvalidValue::new(
                 format!("`{text}` is not a valid regular expression: {}", why(error)),
                 "write a regular expression such as \"^[0-9]+$\"",

@@ -33,8 +33,9 @@ pub(super) fn add_files(cluster: &Cluster, desired: &mut [DesiredHost]) {
         for host in desired.by_ref().take(kind.len()) {
             let Some(unit) = host.units.iter_mut().find(|unit| unit.role.as_str() == ROLE) else { continue };
             unit.reads.push(path.clone());
-            host.files.insert(path.clone(), Arc::clone(&rules));
-            host.files.extend(addresses.clone());
+            let files = addresses.clone().into_iter().chain([(path.clone(), Arc::clone(&rules))]);
+            // `append` keeps the map's nodes full, and `insert` would split them.
+            host.files.append(&mut files.collect());
         }
     }
 }

@@ -50,7 +50,10 @@ pub(super) fn add_left(cluster: &Cluster, hosts: &mut [DesiredHost]) {
             if ensemble.is_none_or(|ensemble| !ensemble.false_members.contains(&host.host)) {
                 host.left.push(ManagedUnit { health, leaves_last, ..unit.clone() });
             }
-            host.facts.extend(list.clone());
+            // Even an empty `extend` would copy the shared list.
+            if let Some(list) = list {
+                host.facts.push(list.clone());
+            }
         }
         host.left.shrink_to_fit();
     }
