@@ -84,6 +84,7 @@ impl Routine {
             matches!(change, PackageChange::Install { .. } | PackageChange::InstallProvided { .. })
         };
         Some(match action {
+            _ if !action.deletes().is_empty() => return None,
             Action::Packages(packages) if packages.changes.iter().all(is_new) => {
                 (Self::Install, packages.changes.len())
             }
@@ -109,10 +110,15 @@ impl Routine {
     }
 }
 
-/// Formats a step as one line of a plan: a symbol such as `+` or `-`, the action, and the reason for it.
+/// Formats a step as one line of a plan: a symbol such as `+` or `-`, the action, and the reason for it. Each
+/// deletion follows on a line of its own.
 fn line(step: &Step) -> String {
     let said = format!("{} {}", step.action, format!("({})", step.reason).dimmed());
-    format!("  {} {}\n", mark(step.action.kind().sign()), indented(&said, 6))
+    let mut text = format!("  {} {}\n", mark(step.action.kind().sign()), indented(&said, 6));
+    for deletion in step.action.deletes() {
+        let _ = writeln!(text, "  {} {}", mark(Sign::Remove), indented(&deletion.to_string(), 6));
+    }
+    text
 }
 
 fn mark(sign: Sign) -> String {
@@ -126,7 +132,8 @@ fn mark(sign: Sign) -> String {
 
 /// Returns all displayed text of a step, for comparing plans.
 fn described(step: &Step) -> String {
-    format!("{} {} {}", step.action, step.reason, step.action.kind().diff().unwrap_or_default())
+    let diff = step.action.kind().diff().unwrap_or_default();
+    format!("{} {} {diff}{}", step.action, step.reason, commas(step.action.deletes()))
 }
 
 fn coloured(diff: &str) -> String {
@@ -149,6 +156,21 @@ mod tests {
 
     use super::super::plain;
     use super::*;
+
+    #[test]
+    fn every_form_of_a_plan_lists_a_deletion() {
+        let deletes = json!([{ "kind": "node", "name": "b", "holds": ["2 endpoints", "1 address block"] }]);
+        let mut steps = vec![json!({ "action": "start", "unit": "a.service", "reason": "why" }); LISTED];
+        steps.push(json!({
+            "action": "set", "unit": "a.service", "setting": "s", "to": "none", "deletes": deletes, "reason": "why"
+        }));
+        let plan: HostPlan = serde_json::from_value(json!({ "host": "a", "steps": steps })).unwrap();
+        for text in [show_plan(&[&plan], &|_| None), show_brief_plan(&[&plan], &|_| None)] {
+            let expected = "\n  - delete Calico's records of b: 2 endpoints, 1 address block\n";
+            assert!(plain(&text).contains(expected), "{text}");
+        }
+        assert_eq!(json!(plan)["steps"][LISTED]["deletes"], deletes);
+    }
 
     #[test]
     fn a_brief_plan_counts_only_routine_changes_and_only_if_there_are_many() {

@@ -6,6 +6,7 @@
 mod actions;
 mod admission;
 mod cleanup;
+mod deletion;
 mod diff;
 mod drift;
 mod error;
@@ -39,6 +40,7 @@ pub use actions::{
 };
 pub use actions::{LoadData, MarkRestore, Reconcile, RoleData, SaveData, SendData, SetAside};
 pub use admission::with_admission;
+pub use deletion::{Deletion, DeletionKind};
 pub use diff::unified_diff;
 pub use drift::drift;
 pub use error::PlanError;

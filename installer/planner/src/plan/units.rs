@@ -127,6 +127,7 @@ fn of_unit(
             before,
             to,
             fingerprint: *fingerprint,
+            deletes: Vec::new(),
             write,
             after,
             is_last,

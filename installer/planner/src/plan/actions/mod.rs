@@ -333,6 +333,14 @@ impl Action {
         self.kind().changes_host()
     }
 
+    /// The objects that the action deletes from a service.
+    pub fn deletes(&self) -> &[super::Deletion] {
+        match self {
+            Self::Set(set) => &set.deletes,
+            _ => &[],
+        }
+    }
+
     /// The health checks that must pass before the action runs.
     pub fn waits_for(&self) -> Option<&ManagedUnit> {
         self.kind().waits_for()

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use transport::Command;
 
 use super::{ActionKind, Invocation, ManualStep, Payload, Remote, Sign};
+use crate::plan::Deletion;
 
 /// Reads the first `$1` bytes of standard input as an argument, and runs the rest as a script with that argument.
 const READ_SCRIPT: &str = r#"set -- "$(head -c "$1")" && eval "$(cat)""#;
@@ -26,6 +27,9 @@ pub struct Set {
     /// Whether the values are fingerprints of a secret.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub fingerprint: bool,
+    /// What the step deletes. The script gets it in `$deletes`, as words `KIND:NAME`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub deletes: Vec<Deletion>,
     /// The script that applies the setting. Its first argument is the value that an earlier run applied, or empty.
     #[serde(skip)]
     pub write: Payload<str>,
@@ -38,6 +42,15 @@ pub struct Set {
 }
 
 impl Set {
+    /// The script, preceded by the assignment of `$deletes` if the step deletes anything.
+    fn script(&self) -> String {
+        if self.deletes.is_empty() {
+            return self.write.get().to_owned();
+        }
+        let words = self.deletes.iter().map(Deletion::word).collect::<Vec<_>>().join(" ");
+        format!("deletes={}\n{}", shlex::try_quote(&words).unwrap_or_default(), self.write.get())
+    }
+
     /// Formats a setting's value for a printed plan. If `is_fingerprint` is set, `value` is the fingerprint of a
     /// secret, and is labelled as such.
     pub(crate) fn shown(value: &str, is_fingerprint: bool) -> String {
@@ -71,13 +84,13 @@ impl ActionKind for Set {
         let before = self.before.as_deref().unwrap_or_default();
         // Use standard input: the old value and the script can list all hosts, and exceed the argument size limit.
         let command = Command::bash(READ_SCRIPT, [before.len().to_string()])
-            .stdin(format!("{before}{}", self.write.get()));
+            .stdin(format!("{before}{}", self.script()));
         Remote::Run(Invocation::new(format!("set {}", self.setting), command))
     }
 
     fn manual_step(&self, _host: &HostName) -> ManualStep {
         let Self { setting, to, fingerprint, .. } = self;
-        let commands = format!("bash -s -- <<'SETTING'\n{}\nSETTING", self.write.get().trim_end());
+        let commands = format!("bash -s -- <<'SETTING'\n{}\nSETTING", self.script().trim_end());
         ManualStep::new(format!("Set `{setting}` to {}", Self::shown(to, *fingerprint)), commands)
     }
 }
