@@ -16,3 +16,4 @@ mod roles_of_users;
 mod schema;
 mod sites;
 mod values;
+mod write_scripts;
