@@ -17,7 +17,7 @@ use config::tls::Access;
 use data::Data;
 use facts::{FactsQuery, Nonce, SettingFacts};
 use model::diagnostic::Source;
-use planner::plan::{ActionKind as _, Payload, Remote, Set};
+use planner::plan::{ActionKind as _, Deletion, Payload, Remote, Set};
 use serde_json::Value;
 use testkit::eventually::{LIMIT, eventually};
 
@@ -71,6 +71,8 @@ pub(super) struct Host {
     checks: Cell<u32>,
     /// The value that an earlier run applied, which `write` scripts get as their argument.
     pub(super) before: Option<String>,
+    /// The deletions that the plan has shown, which `write` scripts get in `$deletes`.
+    pub(super) deletes: Vec<Deletion>,
 }
 
 impl Host {
@@ -94,6 +96,7 @@ impl Host {
             settings: BTreeMap::new(),
             checks: Cell::new(0),
             before: None,
+            deletes: Vec::new(),
         };
         host.sh(&format!("hostname {name} && echo '127.0.0.1 {name}' >>/etc/hosts"));
         host.configure(inventory, |_| ());
@@ -161,6 +164,8 @@ impl Host {
             .args(command.words())
             .env_clear()
             .env("PATH", PATH)
+            // Otherwise zookeeper-rights would repeat a failing request for a minute.
+            .env("PATIENCE", "0")
             .stdin(input)
             .output()
             .unwrap();
@@ -191,6 +196,11 @@ impl Host {
         self.install(self.hosts.iter().find(is_member).unwrap(), "/etc/etcd/");
         self.sh("start-etcd");
         self.wait_for(&format!("curl -fsS {ETCD}/v2/keys/?quorum=true"));
+    }
+
+    pub(super) fn start_zookeeper(&self) {
+        self.sh("start-zookeeper");
+        self.wait_for("exec <>/dev/tcp/127.0.0.1/2181 && echo srvr >&0 && timeout 5 grep Mode");
     }
 
     /// Sets a key in etcd.
@@ -247,6 +257,7 @@ impl Host {
             before: self.before.clone(),
             to: setting.wanted.clone(),
             fingerprint: setting.fingerprint,
+            deletes: self.deletes.clone(),
             write: Payload::new(setting.script(&setting.write).as_str()),
             after: None,
             is_last: false,
@@ -265,16 +276,28 @@ impl Host {
     pub(super) fn check(&self, template: &str, own: &[&str]) {
         let wanted = Ok(self.setting(template).1.wanted.clone());
         assert_ne!(self.read(template), wanted, "{template} has nothing to do");
+        let is_done =
+            |when: &str| assert_eq!(self.read(template), wanted, "{template} succeeded with {when}");
+        self.check_change(|| self.write(template), is_done, own);
+    }
+
+    /// The same for a script that belongs to no setting. `is_done` takes the place of `read`.
+    #[track_caller]
+    pub(super) fn check_script(&self, script: &str, own: &[&str], is_done: impl Fn() -> bool) {
+        assert!(!is_done(), "the script has nothing to do");
+        let run = || self.execute(&transport::Command::bash(script, [""; 0]), TOOL_GROUP);
+        self.check_change(run, |when| assert!(is_done(), "the script succeeded with {when}"), own);
+    }
+
+    #[track_caller]
+    fn check_change(&self, run: impl Fn() -> Outcome, assert_done: impl Fn(&str), own: &[&str]) {
         let others = without(self.records(), own);
-        self.with_each_fault(
-            || self.write(template),
-            |fault| assert_eq!(self.read(template), wanted, "{template} succeeded with {fault}"),
-        );
+        self.with_each_fault(&run, &assert_done);
         let written = self.records();
-        assert_eq!(without(written.clone(), own), others, "{template} changed the records of others");
-        self.write(template).expect("the second run failed");
-        assert_eq!(self.records(), written, "the second run of {template} changed something");
-        assert_eq!(self.read(template), wanted);
+        assert_eq!(without(written.clone(), own), others, "the records of others have changed");
+        run().expect("the second run failed");
+        assert_eq!(self.records(), written, "the second run changed something");
+        assert_done("nothing to do");
     }
 
     /// Repeats `run` with one more fault of etcd each time, and at last with none, when it must succeed.
