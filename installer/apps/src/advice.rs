@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::AppDefinition;
-use super::view::marathon_role;
+use super::view::{App, marathon_role};
 use config::resolve::Cluster;
 use model::diagnostic::closest;
 use policy::Kind;
@@ -43,7 +43,7 @@ pub fn warnings(app: &AppDefinition, cluster: &Cluster) -> Vec<String> {
              name"
         ));
     }
-    if has_volume(json) && marathon_role(cluster).is_none() {
+    if app.has_volume() && marathon_role(cluster).is_none() {
         warnings.push(format!(
             "{id} has a persistent volume, which Marathon can reserve only if `mesos_role` is set in \
              `marathon_options`"
@@ -57,13 +57,21 @@ pub(crate) fn volume_owner(app: &AppDefinition) -> Option<String> {
     let json = app.json();
     let sets_owner =
         json["user"].is_string() || ["cmd", "args"].iter().any(|key| json[key].to_string().contains("chown"));
-    (json["container"]["docker"].is_object() && has_volume(json) && !sets_owner).then(|| {
+    (json["container"]["docker"].is_object() && app.has_volume() && !sets_owner).then(|| {
         format!("unless {} runs as root, its container must `chown` its volume: {VOLUME_OWNER}", app.id())
     })
 }
 
-fn has_volume(app: &Value) -> bool {
-    items(&app["container"]["volumes"]).iter().any(|volume| volume["persistent"].is_object())
+/// A note for a launch that creates a volume.
+pub(crate) fn volume_guard(wanted: &AppDefinition, current: &App) -> Option<String> {
+    let existing = current.instances.max(current.tasks.len() as u64);
+    (wanted.has_volume() && wanted.instances() > existing).then(|| {
+        format!(
+            "if an agent of {} is lost, Marathon restarts its task on an empty volume; to make it wait for its \
+             data instead, see docs/volumes.md#wait-for-the-data",
+            wanted.id()
+        )
+    })
 }
 
 /// Returns the names of the Docker networks that an app definition uses, apart from Docker's built-in networks. The

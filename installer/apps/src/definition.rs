@@ -40,6 +40,15 @@ impl AppDefinition {
         &self.0
     }
 
+    pub(crate) fn instances(&self) -> u64 {
+        self.0["instances"].as_f64().map_or(1, |count| count as u64)
+    }
+
+    pub(crate) fn has_volume(&self) -> bool {
+        let mut volumes = self.0["container"]["volumes"].as_array().into_iter().flatten();
+        volumes.any(|volume| volume["persistent"].is_object())
+    }
+
     /// Returns the app definition with its `instances` field set to `instances`.
     #[must_use]
     pub fn with_instances(mut self, instances: u64) -> Self {

@@ -32,6 +32,8 @@ pub(crate) struct Fake {
     pub(crate) happened: Option<Fault>,
     /// By host and file name.
     pub(crate) records: BTreeMap<(String, String), String>,
+    /// Like `records`, for the directory `launches`.
+    pub(crate) launches: BTreeMap<(String, String), String>,
     pub(crate) is_agent_stopped: bool,
     pub(crate) messages: Vec<String>,
     pub(crate) elapsed: Duration,
@@ -46,17 +48,18 @@ impl Fake {
 
     fn record_script(&mut self, host: &str, script: &str) -> Answer {
         let key = |file: &str| (host.to_owned(), file.to_owned());
+        let records = if script.contains("/launches\n") { &mut self.launches } else { &mut self.records };
         let mut lines = Vec::new();
         let call = script.lines().last().unwrap().replace('\'', "");
         match call.split(' ').collect::<Vec<_>>()[..] {
             ["list_records", ..] => {
-                let own = self.records.iter().filter(|((holder, _), _)| holder == host);
+                let own = records.iter().filter(|((holder, _), _)| holder == host);
                 lines.extend(own.map(|(_, text)| text.clone()));
             }
-            ["load_record", file, ..] => lines.extend(self.records.get(&key(file)).cloned()),
-            ["store_record", file, text, ..] => _ = self.records.insert(key(file), text.into()),
+            ["load_record", file, ..] => lines.extend(records.get(&key(file)).cloned()),
+            ["store_record", file, text, ..] => _ = records.insert(key(file), text.into()),
             ["remove_if_started", ..] if self.is_agent_stopped => {}
-            ["remove_record" | "remove_if_started", file, ..] => _ = self.records.remove(&key(file)),
+            ["remove_record" | "remove_if_started", file, ..] => _ = records.remove(&key(file)),
             [.., "start", "mesos-slave.service", "&&", "echo", _] => self.is_agent_stopped = false,
             _ => panic!("{call}"),
         }

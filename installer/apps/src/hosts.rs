@@ -12,6 +12,10 @@ use model::diagnostic::Explanation;
 /// The pause between two polls, and before a request is repeated.
 pub(crate) const PAUSE: Duration = Duration::from_secs(2);
 
+/// How long the same tasks must stay up before their app counts as running. Tasks that crash often do so within
+/// seconds.
+pub(crate) const STEADY: Duration = Duration::from_secs(5);
+
 /// The hosts of a cluster. An error names its host.
 ///
 /// Every method keeps working after an interrupt, so that temporary changes can still be undone. Callers check

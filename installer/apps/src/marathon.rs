@@ -7,11 +7,14 @@ use serde_json::Value;
 use crate::api::{ApiError, Call, Info};
 use crate::definition::parse_id;
 use crate::hosts::{Hosts, PAUSE};
-use crate::view::App;
+use crate::view::{App, is_plain};
 use config::resolve::ClusterHost;
 use facts::{Answer, HttpRequest, Question};
 use model::HostName;
 use model::diagnostic::{Explain, Explanation};
+
+/// The maximum number of an app's versions that are read. Marathon keeps 25 by default.
+const MOST_VERSIONS: usize = 50;
 
 /// Marathon instances. Any of them will do, because each forwards requests to the leader.
 #[derive(Debug, Clone)]
@@ -146,7 +149,7 @@ impl Marathon {
 
     /// An app with all keys that Marathon reports; `None` if it does not exist.
     pub(crate) fn definition(&self, hosts: &mut dyn Hosts, id: &str) -> Result<Option<Value>, MarathonError> {
-        match self.call(hosts, &Call::app(id)) {
+        match self.call(hosts, &Call::app(&format!("{id}?embed=app.readiness"))) {
             Ok(json) => Ok(json.get("app").cloned()),
             Err(error) if error.is_not_found() => Ok(None),
             Err(error) => Err(error),
@@ -155,6 +158,36 @@ impl Marathon {
 
     pub(crate) fn app(&self, hosts: &mut dyn Hosts, id: &str, pause: Duration) -> Result<App, MarathonError> {
         App::read(&self.call_after(pause, hosts, &Call::app(id))?["app"]).ok_or(MarathonError::NoApp)
+    }
+
+    /// The versions of an app that Marathon still has, newest first. They are timestamps, which sort as strings.
+    pub(crate) fn versions(&self, hosts: &mut dyn Hosts, id: &str) -> Result<Vec<String>, MarathonError> {
+        let listed = self.history(hosts, &format!("{id}/versions"))?.unwrap_or_default();
+        let listed = listed["versions"].as_array().into_iter().flatten().filter_map(Value::as_str);
+        let mut versions = Vec::from_iter(listed.map(ToOwned::to_owned));
+        versions.sort_unstable_by(|one, other| other.cmp(one));
+        versions.truncate(MOST_VERSIONS);
+        Ok(versions)
+    }
+
+    /// An app's definition at a version; `None` if Marathon no longer has it.
+    pub(crate) fn version(
+        &self,
+        hosts: &mut dyn Hosts,
+        id: &str,
+        version: &str,
+    ) -> Result<Option<Value>, MarathonError> {
+        if !is_plain(&version.replace(':', "")) {
+            return Ok(None);
+        }
+        self.history(hosts, &format!("{id}/versions/{version}"))
+    }
+
+    fn history(&self, hosts: &mut dyn Hosts, path: &str) -> Result<Option<Value>, MarathonError> {
+        match self.call(hosts, &Call::app(path)) {
+            Err(error) if error.is_not_found() => Ok(None),
+            result => result.map(Some),
+        }
     }
 
     /// The sorted IDs of the apps in a group and its subgroups.

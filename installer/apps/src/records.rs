@@ -24,6 +24,9 @@ pub(crate) const UNFINISHED: Records = Records("unfinished");
 /// Recoveries of volumes, which the next `apps recover` resumes.
 pub(crate) const RECOVERIES: Records = Records("recoveries");
 
+/// Launches that have not been seen to succeed, which the next launch of their app takes into account.
+pub(crate) const LAUNCHES: Records = Records("launches");
+
 impl Records {
     pub(crate) fn directory(self) -> String {
         format!("{STATE_DIR}/{}", self.0)

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::json;
 use transport::Command;
 
 use crate::api::{AppState, Call};
 use crate::hosts::{Hosts, PAUSE};
-use crate::marathon::{Marathon, MarathonError};
+use crate::marathon::Marathon;
 use crate::records::{self, UNFINISHED};
 use crate::tasks;
 use crate::unfinished::{self, Change, Record, Scaled};
@@ -21,10 +21,6 @@ pub(super) const AGENT_UNIT: &str = include_str!("agent_unit.sh");
 
 /// How many times the tool tries to restore an application's instance count after a drain.
 const ATTEMPTS: usize = 5;
-
-/// The maximum number of earlier versions of an application that are read from Marathon's version history. Marathon
-/// keeps 25 by default.
-const VERSIONS: usize = 50;
 
 /// Undoes temporary changes in a cluster, even after an interrupt.
 pub struct Undo {
@@ -201,32 +197,19 @@ impl Undo {
     /// Returns `true` if the only change of the instance count is the drain's own scale-down to `now`. Returns `None`
     /// if a request fails.
     fn is_scaled_once(&self, app: &Scaled, now: u64, hosts: &mut dyn Hosts) -> Option<bool> {
-        let path = format!("{}/versions", app.id);
-        let json = self.history(&path, hosts).ok()?;
-        let versions = json["versions"].as_array().into_iter().flatten().filter_map(Value::as_str);
-        // Versions are timestamps, which can be compared as strings.
-        let (mut later, earlier): (Vec<&str>, Vec<&str>) =
-            versions.partition(|version| **version > *app.version);
+        let versions = self.marathon.versions(hosts, &app.id).ok()?;
+        let (later, earlier): (Vec<_>, Vec<_>) =
+            versions.into_iter().partition(|version| *version > app.version);
         if earlier.is_empty() && !later.is_empty() {
             // The history has no version from before the drain, so the application was removed and created again.
             return Some(false);
         }
-        later.sort_unstable();
         let mut numbers = Vec::new();
-        for version in later.into_iter().filter(|version| is_plain(&version.replace(':', ""))).take(VERSIONS)
-        {
-            let json = self.history(&format!("{path}/{version}"), hosts).ok()?;
+        for version in later.iter().rev() {
+            let json = self.marathon.version(hosts, &app.id, version).ok()?.unwrap_or_default();
             numbers.extend(json["instances"].as_u64());
         }
         Some(numbers.into_iter().skip_while(|number| *number == app.instances).all(|number| number == now))
-    }
-
-    /// Reads a part of an application's history, which is empty if Marathon no longer has it.
-    fn history(&self, path: &str, hosts: &mut dyn Hosts) -> Result<Value, MarathonError> {
-        match self.marathon.call(hosts, &Call::app(path)) {
-            Err(error) if error.is_not_found() => Ok(Value::Null),
-            result => result,
-        }
     }
 }
 

@@ -5,11 +5,10 @@
 
 use std::time::Duration;
 
-use serde_json::Value;
-
 use super::session::Session;
 use crate::api::Call;
 use crate::hosts::PAUSE;
+use crate::marathon::MarathonError;
 use crate::view::{App, is_plain};
 use model::diagnostic::{Explanation, quantity};
 
@@ -54,10 +53,11 @@ pub(super) fn clear(session: &mut Session<'_>, app: &App, next: Next) -> Result<
     }
     let until = session.hosts.elapsed() + TIMEOUT;
     while session.hosts.elapsed() < until {
-        let app = session.marathon.app(session.hosts, id, PAUSE)?;
-        let failed =
-            Vec::from_iter(app.live_tasks().filter(|task| !app.is_serving(task)).map(|task| &*task.id));
-        let call = match surplus(&app) {
+        let now = session.marathon.app(session.hosts, id, PAUSE)?;
+        // The readiness results have gone with the deployment.
+        let failed = now.live_tasks().filter(|task| !now.is_serving(task) || app.awaits_readiness(task));
+        let failed = Vec::from_iter(failed.map(|task| &*task.id));
+        let call = match surplus(&now) {
             _ if failed.is_empty() => return Ok(()),
             0 if next == Next::Restart => return Ok(()),
             // Marathon would replace a task that is only killed with another one of the failed version.
@@ -73,15 +73,16 @@ pub(super) fn clear(session: &mut Session<'_>, app: &App, next: Next) -> Result<
     ))
 }
 
-/// The help for an update that has failed, if [`clear`] may have scaled the app down from its definition `before`.
-pub(super) fn lowered_instances(before: &Value, force: bool) -> Option<String> {
-    let app = App::read(before).unwrap_or_default();
-    (is_needed(&app, force) && (app.serving_tasks().count() as u64) < app.instances).then(|| {
-        format!(
-            "`instances` may have been lowered from {}: launch the app without --keep-instances",
-            app.instances
-        )
-    })
+/// Scales an app back up to `instances`, if no update has followed [`clear`].
+pub(super) fn restore_instances(
+    session: &mut Session<'_>,
+    id: &str,
+    instances: u64,
+) -> Result<(), MarathonError> {
+    if session.marathon.app(session.hosts, id, Duration::ZERO)?.instances < instances {
+        session.marathon.call(session.hosts, &Call::scale(id, instances, true))?;
+    }
+    Ok(())
 }
 
 fn surplus(app: &App) -> usize {

@@ -5,10 +5,12 @@ use std::time::Duration;
 
 use serde_json::Value;
 
+use super::baseline::Baseline;
 use super::cancel::{self, Next};
 use super::outcome::{AppOutcome, Outcome};
-use super::safety;
 use super::session::Session;
+use super::watch::Watch;
+use super::{replicas, safety};
 use crate::api::{AppState, Call, LOCK};
 use crate::event::Event;
 use crate::health::Condition;
@@ -17,14 +19,6 @@ use crate::marathon::MarathonError;
 use crate::view::{App, View};
 use crate::{AppDefinition, Dependencies, Update, advice};
 use model::diagnostic::Explanation;
-
-/// How long the same tasks must stay up before their app counts as running. Tasks that crash often do so within
-/// seconds.
-const STEADY: Duration = Duration::from_secs(5);
-
-/// Maps each app whose tasks are all running to the IDs of those tasks and the time when all of them were first seen
-/// running.
-type RunningSince = BTreeMap<String, (Vec<String>, Duration)>;
 
 #[derive(Debug, Clone, Copy)]
 pub struct DeployOptions {
@@ -40,15 +34,15 @@ pub struct DeployOptions {
 pub(super) struct Replaced {
     /// The app as Marathon reported it before.
     pub(super) before: Value,
-    /// The version that Marathon gave the change.
-    pub(super) version: Option<String>,
+    /// `None` if the app already matched its file.
+    pub(super) baseline: Option<Baseline>,
 }
 
 /// The progress of one `apps launch` or `apps restart`.
 pub(super) struct Deployment {
     options: DeployOptions,
     until: Duration,
-    sightings: RunningSince,
+    pub(super) watches: BTreeMap<String, Watch>,
     /// The apps whose task failure a progress line has shown. Such a message can be a whole stack trace.
     shown_failures: BTreeSet<String>,
     pub(super) replaced: BTreeMap<String, Replaced>,
@@ -59,7 +53,7 @@ impl Deployment {
         Self {
             options,
             until: session.hosts.elapsed().saturating_add(options.timeout),
-            sightings: RunningSince::new(),
+            watches: BTreeMap::new(),
             shown_failures: BTreeSet::new(),
             replaced: BTreeMap::new(),
         }
@@ -124,7 +118,7 @@ impl Deployment {
         self.options.waits && outcome.kind == AppOutcome::Accepted
     }
 
-    fn send_restart(&self, session: &mut Session<'_>, id: &str) -> Result<Outcome, MarathonError> {
+    fn send_restart(&mut self, session: &mut Session<'_>, id: &str) -> Result<Outcome, MarathonError> {
         let Some(current) = session.marathon.definition(session.hosts, id)? else {
             return Ok(Outcome::not_found(id));
         };
@@ -139,7 +133,9 @@ impl Deployment {
         if clears && let Err(why) = cancel::clear(session, &app, Next::Restart) {
             return Ok(Outcome::failed(id, why));
         }
-        self.request(session, app.is_deploying(), &[Call::restart(id, self.options.force || clears)])?;
+        let response =
+            self.request(session, app.is_deploying(), &[Call::restart(id, self.options.force || clears)])?;
+        self.watches.insert(id.to_owned(), Watch::new(&app, &response, app.instances));
         Ok(accepted(session, id))
     }
 
@@ -151,29 +147,57 @@ impl Deployment {
         keeps_instances: bool,
     ) -> Result<Outcome, MarathonError> {
         let id = &app.id();
+        if let Err(why) = safety::check_health_checks(session, app) {
+            return Ok(Outcome::failed(id, why));
+        }
         if let Some(current) = session.marathon.definition(session.hosts, id)? {
-            let update = Update { wanted: &kept(app, &current, keeps_instances), current: &current };
-            let mut outcome =
-                self.update(session, &update).unwrap_or_else(|error| Outcome::of_error(id, &error));
-            if !outcome.is_ok()
-                && let Some(help) = cancel::lowered_instances(&current, self.options.force)
-            {
-                outcome.text = outcome.text.with_help(help);
-            }
-            return Ok(outcome);
+            let (wanted, baseline) = prepare(session, app, &current, keeps_instances)?;
+            return Ok(self.update(session, &Update { wanted: &wanted, current: &current }, baseline));
         }
         session.hosts.report(Event::Changes { app: id, heading: "creating the app", lines: &[] });
         if let Some(note) = advice::volume_owner(app) {
             session.hosts.report(Event::Note(note));
         }
-        self.request(session, false, &[Call::put(id, app.json(), self.options.force)])?;
+        let absent = App::default();
+        let first = self.first_step(session, app, &absent, false);
+        let response = self.request(session, false, &[Call::put(id, first.json(), self.options.force)])?;
+        let mut watch = Watch::new(&absent, &response, app.instances());
+        watch.has_pending_replicas = first != *app;
+        self.watches.insert(id.clone(), watch);
         Ok(accepted(session, id))
     }
 
-    fn update(&mut self, session: &mut Session<'_>, update: &Update<'_>) -> Result<Outcome, MarathonError> {
+    /// The definition to send first, which omits the [`replicas`] that must wait. Also reports the risks of new volumes.
+    fn first_step(
+        &self,
+        session: &mut Session<'_>,
+        wanted: &AppDefinition,
+        current: &App,
+        restarts: bool,
+    ) -> AppDefinition {
+        if let Some(note) = advice::volume_guard(wanted, current) {
+            session.hosts.report(Event::Note(note));
+        }
+        match replicas::first_count(wanted, current, restarts) {
+            Some(count) if self.options.waits => return wanted.clone().with_instances(count),
+            Some(_) => session.hosts.report(Event::Warning(format!(
+                "with --no-wait, the replicas of {} start together, so Marathon may ignore their constraints",
+                wanted.id()
+            ))),
+            None => {}
+        }
+        wanted.clone()
+    }
+
+    fn update(
+        &mut self,
+        session: &mut Session<'_>,
+        update: &Update<'_>,
+        mut baseline: Option<Baseline>,
+    ) -> Outcome {
         let (id, app) = (&update.wanted.id(), App::read(update.current).unwrap_or_default());
         if let Err(why) = safety::check_update(session, update) {
-            return Ok(Outcome::failed(id, why));
+            return Outcome::failed(id, why);
         }
         let changes = update.changes(session.cluster);
         if !changes.is_empty() {
@@ -182,9 +206,42 @@ impl Deployment {
         let clears = !changes.is_empty()
             && update.instances() != Some(0)
             && cancel::is_needed(&app, self.options.force);
+        let serving = app.serving_tasks().count() as u64;
+        if let Some(baseline) = &mut baseline {
+            baseline.lowered = (clears && serving != update.wanted.instances()).then_some(serving);
+            baseline.store(session, id);
+        }
+        let mut outcome =
+            self.send_update(session, update, clears).unwrap_or_else(|error| Outcome::of_error(id, &error));
+        if outcome.is_ok() {
+            self.replaced.insert(id.clone(), Replaced { before: update.current.clone(), baseline });
+            return Outcome { changes, ..outcome };
+        }
+        let instances = baseline.map_or(app.instances, |baseline| baseline.instances);
+        if clears && serving < instances {
+            // Scaling would cancel an update that Marathon has made after all.
+            let is_unknown = outcome.kind == AppOutcome::Unknown;
+            if is_unknown || cancel::restore_instances(session, id, instances).is_err() {
+                let help =
+                    format!("`instances` may have been lowered from {instances}: run the command again");
+                outcome.text = outcome.text.with_help(help);
+            }
+        }
+        outcome
+    }
+
+    fn send_update(
+        &mut self,
+        session: &mut Session<'_>,
+        whole: &Update<'_>,
+        clears: bool,
+    ) -> Result<Outcome, MarathonError> {
+        let (id, app) = (&whole.wanted.id(), App::read(whole.current).unwrap_or_default());
         if clears && let Err(why) = cancel::clear(session, &app, Next::Update) {
             return Ok(Outcome::failed(id, why));
         }
+        let first = self.first_step(session, whole.wanted, &app, whole.restarts());
+        let update = &Update { wanted: &first, current: whole.current };
         let Some(calls) = calls(session, update, self.options.force || clears)? else {
             let why = "the app's Marathon group changed while the update was being prepared";
             return Ok(Outcome::failed(id, Explanation::new(why, "run the command again")));
@@ -197,9 +254,10 @@ impl Deployment {
                 restarted => response = restarted?,
             }
         }
-        let version = response["version"].as_str().map(ToOwned::to_owned);
-        self.replaced.insert(id.clone(), Replaced { before: update.current.clone(), version });
-        Ok(Outcome { changes, ..accepted(session, id) })
+        let mut watch = Watch::new(&app, &response, whole.wanted.instances());
+        watch.has_pending_replicas = first != *whole.wanted;
+        self.watches.insert(id.clone(), watch);
+        Ok(accepted(session, id))
     }
 
     /// Sends the requests for one app in order, and returns the last response.
@@ -238,11 +296,17 @@ impl Deployment {
             let mut cause =
                 || cause(view.get_or_insert_with(|| session.view().unwrap_or_default()), &outcome.id);
             match (outcome.kind, &outcome.state) {
+                (AppOutcome::Running, _) if !outcome.changes.is_empty() => {
+                    Baseline::forget(session, &outcome.id)
+                }
                 (AppOutcome::Waiting, _) => {
                     let mut help =
                         "Marathon continues the deployment; `apps list` shows its progress".to_owned();
                     if !outcome.changes.is_empty() {
                         help += ", and `apps launch --force` with the previous file undoes it";
+                    }
+                    if self.watches.get(&outcome.id).is_some_and(|watch| watch.has_pending_replicas) {
+                        help += "\nTo add the remaining replicas, launch the file again without --keep-instances.";
                     }
                     outcome.text = Explanation::new(format!("{}{}", outcome.text, cause()), help);
                 }
@@ -251,6 +315,9 @@ impl Deployment {
                     let tasks = if is_new { state.sentence() } else { state.counts() };
                     let line = format!("waiting for {} ({tasks}{})", outcome.id, cause());
                     session.progress(line);
+                }
+                (AppOutcome::Accepted, None) if reminds => {
+                    session.progress(format!("waiting for {} (Marathon does not respond)", outcome.id));
                 }
                 _ => {}
             }
@@ -261,24 +328,19 @@ impl Deployment {
     /// Returns the new outcome of an app that is starting. It remains `Accepted` until the same tasks have run for
     /// `STEADY`, until the deadline, or until an interrupt.
     fn poll_app(&mut self, session: &mut Session<'_>, id: &str, pause: Duration) -> Outcome {
-        let state = match session.marathon.app(session.hosts, id, pause) {
-            Ok(app) => AppState::from(&app).located(session.cluster),
-            Err(error) if error.is_not_found() => return Outcome::not_found(id),
-            Err(error) => {
-                let why = Explanation::from(error)
-                    .prefixed("Marathon accepted the request, but its result is unknown: ");
-                return Outcome::new(
-                    AppOutcome::Unknown,
-                    id,
-                    why.with_help("`apps list` shows the progress"),
-                );
-            }
+        let app = match session.marathon.app(session.hosts, id, pause) {
+            Ok(app) => app,
+            Err(error) => return self.after_failed_poll(session, id, error),
         };
+        let state = AppState::from(&app).located(session.cluster);
         let unfinished = |why: &str| (AppOutcome::Waiting, format!("{why}: {}", state.sentence()));
         let now = session.hosts.elapsed();
         let is_late = now >= self.until;
-        let has_just_made_it = is_late && state.is_done() && state.failure.is_none();
-        let (kind, text) = if is_steady(&state, now, &mut self.sightings) || has_just_made_it {
+        let watch = self.watches.entry(id.to_owned()).or_default();
+        let has_just_made_it = is_late && watch.is_complete(&app) && state.failure.is_none();
+        let (kind, text) = if watch.is_replaced(&app) {
+            (AppOutcome::Failed, "the deployment was replaced by another change of the app".to_owned())
+        } else if watch.is_steady(&app, now) || has_just_made_it {
             (AppOutcome::Running, state.sentence())
         } else if session.hosts.is_cancelled() {
             unfinished("interrupted")
@@ -287,7 +349,34 @@ impl Deployment {
         } else {
             (AppOutcome::Accepted, state.sentence())
         };
+        if kind == AppOutcome::Accepted
+            && watch.has_pending_replicas
+            && app.instances < watch.instances
+            && replicas::can_add(&app)
+        {
+            // The force overrides this command's own deployment, which may be waiting for a health check.
+            match session.marathon.call(session.hosts, &Call::scale(id, app.instances + 1, true)) {
+                Ok(response) => watch.add_replica(&app, &response),
+                Err(error) if error.is_locked() => {}
+                Err(error) => return Outcome::of_error(id, &error),
+            }
+        }
         Outcome { state: Some(state), ..Outcome::new(kind, id, text) }
+    }
+
+    /// An app remains `Accepted` while Marathon restarts or elects a leader, which then resumes the deployment.
+    fn after_failed_poll(&self, session: &mut Session<'_>, id: &str, error: MarathonError) -> Outcome {
+        if error.is_not_found() {
+            return Outcome::not_found(id);
+        }
+        let has_time = session.hosts.elapsed() < self.until && !session.hosts.is_cancelled();
+        // Pauses take place on Marathon's host, so waiting needs one that is reachable.
+        if has_time && (session.fail_over() || matches!(error, MarathonError::Api(_))) {
+            return accepted(session, id);
+        }
+        let why =
+            Explanation::from(error).prefixed("Marathon accepted the request, but its result is unknown: ");
+        Outcome::new(AppOutcome::Unknown, id, why.with_help("`apps list` shows the progress"))
     }
 }
 
@@ -315,13 +404,22 @@ fn calls(
     Ok(Some(calls))
 }
 
-/// Returns the app definition to send to Marathon. If `keeps_instances` is set, the instance count is copied from
-/// `current`, the app that is already deployed.
-pub(super) fn kept(app: &AppDefinition, current: &Value, keeps_instances: bool) -> AppDefinition {
-    match current["instances"].as_u64().filter(|_| keeps_instances) {
-        Some(instances) => app.clone().with_instances(instances),
-        None => app.clone(),
+/// Returns the definition that the deployed app `current` is to have and, if that is a change, the app's baseline.
+pub(super) fn prepare(
+    session: &mut Session<'_>,
+    file: &AppDefinition,
+    current: &Value,
+    keeps_instances: bool,
+) -> Result<(AppDefinition, Option<Baseline>), MarathonError> {
+    let app = App::read(current).ok_or(MarathonError::NoApp)?;
+    let keeping = |count| if keeps_instances { file.clone().with_instances(count) } else { file.clone() };
+    let wanted = keeping(app.instances);
+    let changes = Update { wanted: &wanted, current }.changes(session.cluster);
+    if changes.is_empty() {
+        return Ok((wanted, None));
     }
+    let baseline = Baseline::of(session, &file.id(), &app)?;
+    Ok((keeping(baseline.instances), Some(baseline)))
 }
 
 fn accepted(session: &Session<'_>, id: &str) -> Outcome {
@@ -339,20 +437,4 @@ fn cause(view: &View, id: &str) -> String {
         Some((condition, Some(cause))) if condition != Condition::Failing => format!("; {cause}"),
         _ => String::new(),
     }
-}
-
-/// Whether all tasks of an app are running, and the same tasks have been running for at least `STEADY`. Updates the
-/// app's entry in `sightings`.
-fn is_steady(state: &AppState, now: Duration, sightings: &mut RunningSince) -> bool {
-    let earlier = sightings.remove(&state.id);
-    if !state.is_done() {
-        return false;
-    }
-    // Compare start times as well as IDs, because a task with volumes keeps its ID when it is launched again.
-    let mut tasks: Vec<String> =
-        state.tasks.iter().map(|task| format!("{} {:?}", task.id, task.since)).collect();
-    tasks.sort();
-    let since = earlier.filter(|(seen, _)| *seen == tasks).map_or(now, |(_, since)| since);
-    sightings.insert(state.id.clone(), (tasks, since));
-    state.instances == 0 || now >= since + STEADY
 }

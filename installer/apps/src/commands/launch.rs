@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::deployment::{DeployOptions, Deployment, kept};
+use super::deployment::{DeployOptions, Deployment, prepare};
 use super::outcome::{AppOutcome, CommandError, Outcome};
 use super::rollback::roll_back;
 use super::session::Session;
@@ -41,7 +41,8 @@ pub fn launch(
     let mut outcomes: Vec<Outcome> = if options.dry_run {
         let judge = |app: &AppDefinition| match without_network.get(&app.id()) {
             Some(why) => Outcome::failed(&app.id(), why.clone()),
-            None => difference(session, app, options.keeps_instances),
+            None => difference(session, app, options.keeps_instances)
+                .unwrap_or_else(|why| Outcome::failed(&app.id(), why)),
         };
         apps.iter().map(judge).collect()
     } else {
@@ -82,33 +83,34 @@ fn deploy(
     let outcomes = deployment.launch(session, apps, dependencies, options.keeps_instances);
     logs::show_failing_tasks(session, &outcomes);
     let settle = |outcome: Outcome| {
-        if !options.rolls_back || outcome.kind != AppOutcome::Waiting || session.hosts.is_cancelled() {
+        if !options.rolls_back || session.hosts.is_cancelled() {
             return outcome;
         }
-        let replaced = deployment.replaced.get(&outcome.id);
-        roll_back(session, outcome, replaced, options.deploy.timeout, options.keeps_instances)
+        roll_back(session, outcome, &deployment, options.deploy.timeout, options.keeps_instances)
     };
     outcomes.into_iter().map(settle).collect()
 }
 
 /// Describes what a launch would change about an app.
-fn difference(session: &mut Session<'_>, app: &AppDefinition, keeps_instances: bool) -> Outcome {
+fn difference(
+    session: &mut Session<'_>,
+    app: &AppDefinition,
+    keeps_instances: bool,
+) -> Result<Outcome, Explanation> {
     let id = &app.id();
-    let current = match session.marathon.definition(session.hosts, id) {
-        Err(error) => return Outcome::failed(id, error),
-        Ok(None) => return Outcome::new(AppOutcome::Differs, id, "the app would be created"),
-        Ok(Some(current)) => current,
+    safety::check_health_checks(session, app)?;
+    let Some(current) = session.marathon.definition(session.hosts, id)? else {
+        return Ok(Outcome::new(AppOutcome::Differs, id, "the app would be created"));
     };
-    let update = Update { wanted: &kept(app, &current, keeps_instances), current: &current };
-    if let Err(why) = safety::check_update(session, &update) {
-        return Outcome::failed(id, why);
-    }
+    let (wanted, _) = prepare(session, app, &current, keeps_instances)?;
+    let update = Update { wanted: &wanted, current: &current };
+    safety::check_update(session, &update)?;
     let changes = update.changes(session.cluster);
     if changes.is_empty() {
-        return Outcome::new(AppOutcome::Unchanged, id, "the app matches its definition");
+        return Ok(Outcome::new(AppOutcome::Unchanged, id, "the app matches its definition"));
     }
     let text = format!("the app would be updated\n{}", changes.join("\n"));
-    Outcome { changes, ..Outcome::new(AppOutcome::Differs, id, text) }
+    Ok(Outcome { changes, ..Outcome::new(AppOutcome::Differs, id, text) })
 }
 
 /// Returns an `Unlisted` outcome for each app that exists in one of the Marathon `groups` but is not among the launched

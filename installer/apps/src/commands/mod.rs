@@ -1,5 +1,6 @@
 //! The work of the `apps` commands. Each takes a [`Session`], sends events, and returns an [`Outcome`] for each app.
 
+mod baseline;
 mod cancel;
 mod deployment;
 mod launch;
@@ -7,12 +8,14 @@ mod logs;
 mod outcome;
 mod recover;
 mod remove;
+mod replicas;
 mod rollback;
 mod safety;
 mod session;
 #[cfg(test)]
 mod tests;
 mod transfer;
+mod watch;
 
 pub use deployment::DeployOptions;
 pub use launch::{LaunchOptions, launch, restart};

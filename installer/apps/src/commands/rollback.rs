@@ -1,71 +1,119 @@
-//! `apps launch --rollback-on-failure`: launches the previous definition like any other.
+//! `apps launch --rollback-on-failure`: launches the last good version like any other.
 
 use std::time::Duration;
 
 use serde_json::Value;
 
-use super::deployment::{DeployOptions, Deployment, Replaced, kept};
+use super::baseline::Baseline;
+use super::deployment::{DeployOptions, Deployment, Replaced};
 use super::outcome::{AppOutcome, Outcome};
 use super::session::Session;
-use crate::api::Call;
-use crate::view::{App, is_plain};
-use crate::{AppDefinition, Definitions, Dependencies};
+use crate::view::App;
+use crate::{AppDefinition, Definitions, Dependencies, Update};
 use model::diagnostic::Explanation;
 
 /// The operator may have chosen a short timeout to detect failures early, but a rollback must also clear them away.
 const SHORTEST_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// Returns an app to its previous definition. `failed` is the outcome of the deployment that timed out.
+/// Returns an app to its last good version, if the `outcome` of its `deployment` is a timeout.
 pub(super) fn roll_back(
     session: &mut Session<'_>,
-    failed: Outcome,
-    replaced: Option<&Replaced>,
+    outcome: Outcome,
+    deployment: &Deployment,
     timeout: Duration,
     keeps_instances: bool,
 ) -> Outcome {
-    let previous = match previous(session, &failed.id, replaced, keeps_instances) {
-        Ok(previous) => previous,
-        Err(why) => return Outcome { text: failed.text.and(why.prefixed("not rolled back: ")), ..failed },
+    let back = match outcome.kind {
+        AppOutcome::Waiting => {
+            try_roll_back(session, &outcome.id, deployment, timeout.max(SHORTEST_TIMEOUT), keeps_instances)
+        }
+        AppOutcome::Unknown => Err("the new version may be working".into()),
+        _ => return outcome,
     };
-    session.progress(format!("rolling {} back to its previous definition", failed.id));
-    let timeout = timeout.max(SHORTEST_TIMEOUT);
-    let mut deployment = Deployment::new(session, DeployOptions { force: true, waits: true, timeout });
-    let Some(back) = deployment.launch(session, &[previous], &Dependencies::default(), false).pop() else {
-        return failed;
+    let back = match back {
+        Ok(back) => back,
+        Err(why) => return Outcome { text: outcome.text.and(why.prefixed("not rolled back: ")), ..outcome },
     };
     let (kind, prefix) = match back.kind {
         AppOutcome::Running => (AppOutcome::RolledBack, "the app has its previous definition again: "),
         kind => (kind, "the rollback has not succeeded: "),
     };
-    let text = Explanation::from(failed.text.message).and(back.text.prefixed(prefix));
-    Outcome { kind, text, state: back.state, ..failed }
+    let text = Explanation::from(outcome.text.message).and(back.text.prefixed(prefix));
+    Outcome { kind, text, state: back.state, ..outcome }
 }
 
-fn previous(
+fn try_roll_back(
     session: &mut Session<'_>,
     id: &str,
-    replaced: Option<&Replaced>,
+    deployment: &Deployment,
+    timeout: Duration,
     keeps_instances: bool,
-) -> Result<AppDefinition, Explanation> {
-    let Replaced { before, version } = replaced.ok_or("the app has no previous definition")?;
-    let now = session.marathon.app(session.hosts, id, Duration::ZERO)?;
-    // Versions are timestamps, which can be compared as strings.
-    if version.as_ref().is_some_and(|own| now.version > *own) {
+) -> Result<Outcome, Explanation> {
+    let replaced = deployment.replaced.get(id).ok_or("the app has no previous definition")?;
+    let current = session.marathon.definition(session.hosts, id)?.unwrap_or_default();
+    let app = App::read(&current).ok_or("the app has been removed meanwhile")?;
+    if deployment.watches.get(id).is_some_and(|watch| watch.is_changed_again(&app)) {
         return Err("the app has been changed again meanwhile".into());
     }
-    let app = App::read(before).unwrap_or_default();
-    // If the replaced definition had failed too, the one to return to is that of the tasks that kept serving.
-    let serving =
-        app.outdated_tasks().filter(|task| app.is_serving(task)).filter_map(|task| task.version.as_ref());
-    let definition: Value = match serving.max().filter(|version| is_plain(&version.replace(':', ""))) {
-        Some(version) => {
-            session.marathon.call(session.hosts, &Call::app(&format!("{id}/versions/{version}")))?
+    let good = last_good(session, id, replaced, keeps_instances)?;
+    let update = Update { wanted: &good, current: &current };
+    if update.changes(session.cluster).is_empty() {
+        return Err("the launch did not change the app".into());
+    }
+    session.progress(format!("rolling {id} back to its previous definition"));
+    // A restart with more volumes than instances could give a task the wrong one, so the count comes last.
+    let volumes = if app.has_volumes() { app.tasks.len() as u64 } else { 0 };
+    if (1..volumes).contains(&good.instances()) && (update.restarts() || update.leaves_outdated_tasks()) {
+        let restarted = force(session, good.clone().with_instances(volumes), timeout);
+        let can_scale_down = match restarted.kind {
+            AppOutcome::Running => true,
+            AppOutcome::Waiting => serves_oldest_volumes(session, &good),
+            _ => false,
+        };
+        if !can_scale_down {
+            return Ok(restarted);
         }
-        None if now.version == app.version => return Err("the launch did not change the app".into()),
-        None => before.clone(),
+    }
+    Ok(force(session, good, timeout))
+}
+
+fn force(session: &mut Session<'_>, app: AppDefinition, timeout: Duration) -> Outcome {
+    let mut deployment = Deployment::new(session, DeployOptions { force: true, waits: true, timeout });
+    deployment.launch(session, &[app], &Dependencies::default(), false).remove(0)
+}
+
+/// Whether the replicas that will remain are serving. The others may refuse to start on their empty volumes.
+fn serves_oldest_volumes(session: &mut Session<'_>, good: &AppDefinition) -> bool {
+    let Ok(mut app) = session.marathon.app(session.hosts, &good.id(), Duration::ZERO) else { return false };
+    app.tasks.sort_by_key(|task| task.volumes_created());
+    app.tasks.iter().take(good.instances() as usize).all(|task| app.is_serving(task))
+}
+
+fn last_good(
+    session: &mut Session<'_>,
+    id: &str,
+    Replaced { before, baseline }: &Replaced,
+    keeps_instances: bool,
+) -> Result<AppDefinition, Explanation> {
+    let app = App::read(before).unwrap_or_default();
+    let baseline = match baseline {
+        Some(baseline) => baseline.clone(),
+        None => Baseline::of(session, id, &app)?,
     };
+    let is_before = baseline.good_version.as_ref() == Some(&app.version);
+    let definition: Option<Value> = match &baseline.good_version {
+        _ if is_before => Some(before.clone()),
+        Some(version) => session.marathon.version(session.hosts, id, version)?,
+        None => None,
+    };
+    let definition = definition.ok_or_else(|| {
+        Explanation::new(
+            "Marathon has no version that is known to have worked",
+            "Launch a working file with --force.",
+        )
+    })?;
     let mut definitions = Definitions::default();
-    let previous = definitions.add(definition).ok().and_then(|()| definitions.apps.pop());
-    let previous = previous.filter(|app| app.id() == id).ok_or("the previous definition is invalid")?;
-    Ok(kept(&previous, before, keeps_instances))
+    let good = definitions.add(definition).ok().and_then(|()| definitions.apps.pop());
+    let good = good.filter(|app| app.id() == id).ok_or("the previous definition is invalid")?;
+    Ok(if keeps_instances || is_before { good.with_instances(baseline.instances) } else { good })
 }

@@ -1,4 +1,4 @@
-//! Rejects deployments that would separate a task from its data, and points out those that nothing protects.
+//! Rejects deployments that cannot work or would separate a task from its data, and points out those that nothing protects.
 
 use serde_json::Value;
 
@@ -7,7 +7,29 @@ use crate::event::Event;
 use crate::update::Update;
 use crate::view::App;
 use crate::volumes::blocks_rolling_restart;
+use crate::{AppDefinition, is_from};
 use model::diagnostic::Explanation;
+
+/// Marathon's own message is about "port indices" (`portIndexIsValid` in AppDefinition.scala of 1.1.5).
+pub(super) fn check_health_checks(session: &Session<'_>, app: &AppDefinition) -> Result<(), Explanation> {
+    let json = app.json();
+    let docker = &json["container"]["docker"];
+    let has_host_port =
+        json["ipAddress"].is_null() || docker["network"] == "BRIDGE" && docker["portMappings"][0].is_object();
+    let mut checks = json["healthChecks"].as_array().into_iter().flatten();
+    let needs_port = checks.any(|check| check["protocol"] != "COMMAND");
+    match &session.info.kind {
+        Some(marathon) if needs_port && !has_host_port && !is_from(marathon, "1.2") => Err(Explanation::new(
+            format!(
+                "Marathon {marathon} rejects the app: an HTTP or TCP health check needs a host port, even if it \
+                 sets `port`, and an app with `ipAddress` has none"
+            ),
+            "Use a COMMAND health check.",
+        )
+        .with_page("docs/using-the-cluster.md#applications")),
+        _ => Ok(()),
+    }
+}
 
 pub(super) fn check_update(session: &mut Session<'_>, update: &Update<'_>) -> Result<(), Explanation> {
     let app = App::read(update.current).unwrap_or_default();

@@ -103,17 +103,27 @@ impl<'a> Session<'a> {
         Ok(copies.into_iter().flatten().rev().max_by_key(|record| record.targets.len()))
     }
 
-    /// Runs a query of the store on each reachable host with Marathon.
     pub(super) fn with_recovery_records(
         &mut self,
         verb: &str,
         question: &Question,
     ) -> Result<Vec<String>, Explanation> {
+        let outputs: Result<_, _> = self.with_records(question).into_iter().collect();
+        outputs.map_err(|why| why.prefixed(format!("cannot {verb} the recovery record on ")))
+    }
+
+    /// Runs a query of the store on each reachable host with Marathon.
+    pub(super) fn with_records(&mut self, question: &Question) -> Vec<Result<String, Explanation>> {
         let holders = self.reachable.iter().filter(|(host, _)| host.has("marathon"));
-        let outputs = holders.map(|(host, _)| records::execute(self.hosts, &host.name, question.clone()));
-        outputs
-            .collect::<Result<_, _>>()
-            .map_err(|why| why.prefixed(format!("cannot {verb} the recovery record on ")))
+        holders.map(|(host, _)| records::execute(self.hosts, &host.name, question.clone())).collect()
+    }
+
+    /// Switches to a Marathon instance that responds, and returns whether there is one.
+    pub(super) fn fail_over(&mut self) -> bool {
+        let instances = Marathon::on(self.reachable.iter().map(|(host, _)| *host));
+        let Ok((marathon, _)) = instances.find(self.hosts) else { return false };
+        self.marathon = marathon;
+        true
     }
 
     pub(super) fn progress(&mut self, text: String) {

@@ -30,6 +30,9 @@ pub struct App {
     container: Option<Container>,
     ip_address: Option<IgnoredAny>,
     health_checks: Vec<IgnoredAny>,
+    readiness_checks: Vec<IgnoredAny>,
+    /// `None` unless they were requested.
+    readiness_check_results: Option<Vec<Readiness>>,
     deployments: Vec<Deployment>,
     upgrade_strategy: Option<UpgradeStrategy>,
     pub(crate) tasks_running: u64,
@@ -64,6 +67,13 @@ struct Container {
 #[serde(default)]
 struct Deployment {
     id: String,
+}
+
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Readiness {
+    task_id: String,
+    ready: bool,
 }
 
 #[derive(Debug, Clone, Deserialize)]
@@ -177,7 +187,27 @@ impl App {
     pub(crate) fn is_serving(&self, task: &Task) -> bool {
         // An earlier definition may have had no health check.
         let needs_no_result = self.health_checks.is_empty() || self.is_outdated(task);
-        task.is_running() && task.is_healthy().unwrap_or(needs_no_result)
+        task.is_running() && task.is_healthy().unwrap_or(needs_no_result) && !self.awaits_readiness(task)
+    }
+
+    /// Whether a deployment is waiting for the task's readiness check. Marathon checks only the tasks that a deployment
+    /// has launched, and forgets the results with the deployment (ReadinessBehavior.scala).
+    pub(crate) fn awaits_readiness(&self, task: &Task) -> bool {
+        let Some(results) = &self.readiness_check_results else { return false };
+        let is_checked = self.is_deploying()
+            && !self.readiness_checks.is_empty()
+            && task.version.as_ref() >= Some(&self.version);
+        is_checked && !results.iter().any(|result| result.ready && result.task_id == task.id)
+    }
+
+    /// The version that introduced the definition. Unlike `version`, it stays when the app is scaled or restarted.
+    pub(crate) fn config_version(&self) -> &str {
+        self.version_info.last_config_change_at.as_ref().unwrap_or(&self.version)
+    }
+
+    /// Identifies the live tasks' processes. IDs are not enough, since a task with volumes is relaunched under its ID.
+    pub(crate) fn task_starts(&self) -> BTreeSet<String> {
+        self.live_tasks().map(|task| format!("{} {:?}", task.id, task.began())).collect()
     }
 
     pub(crate) fn is_docker(&self) -> bool {
@@ -261,9 +291,8 @@ impl App {
 
     /// The last task failure, unless the task had an earlier definition.
     pub(crate) fn current_failure(&self) -> Option<&Failure> {
-        let defined = self.version_info.last_config_change_at.as_ref().unwrap_or(&self.version);
         // Versions are timestamps, which can be compared as strings.
-        self.last_task_failure.as_ref().filter(|last| last.version >= *defined)
+        self.last_task_failure.as_ref().filter(|last| last.version.as_str() >= self.config_version())
     }
 }
 

@@ -1,7 +1,5 @@
 use super::*;
 
-const ROLLBACK: LaunchOptions = LaunchOptions { rolls_back: true, ..PLAIN };
-
 /// Two instances, whose replacement by `bad` does not finish.
 fn after_a_bad_version(bad: &Value) -> Model {
     let mut model = Model::running(&app("good", 2, 1.0));
@@ -87,7 +85,7 @@ fn a_rollback_returns_to_the_version_that_served_wherever_it_is_stopped() {
         assert!(!outcome.is_ok(), "{fault:?}");
         let has_happened = model.fake.next_run();
         if has_happened {
-            outcome = model.launch(&bad, LaunchOptions { rolls_back: true, ..FORCE });
+            outcome = model.launch(&bad, FORCED_ROLLBACK);
         }
         assert_eq!(outcome.kind, AppOutcome::RolledBack, "{fault:?}: {outcome:?}");
         assert_eq!(
@@ -107,7 +105,7 @@ fn a_rollback_keeps_the_instances_if_the_launch_does() {
 }
 
 #[test]
-fn a_forced_launch_that_leaves_the_app_scaled_down_says_so() {
+fn a_forced_launch_that_leaves_the_app_scaled_down_says_so_and_the_next_one_restores_the_count() {
     let mut lowered = 0;
     for step in 0..20 {
         let mut model = after_a_bad_version(&app("bad", 2, 0.5));
@@ -117,6 +115,9 @@ fn a_forced_launch_that_leaves_the_app_scaled_down_says_so() {
             assert!(outcome.text.to_string().contains("lowered from 2"), "{outcome:?}");
             lowered += 1;
         }
+        model.fake.next_run();
+        model.launch(&app("fixed", 5, 0.5), LaunchOptions { keeps_instances: true, ..FORCE });
+        assert_eq!(model.commands(), ["fixed"; 2], "{step}");
     }
     assert!(lowered > 0);
 }
@@ -145,4 +146,74 @@ fn an_update_without_a_health_check_is_pointed_out() {
         model.fake.messages.iter().any(|line| line.contains("has no health check"))
     };
     assert_eq!([json!([]), json!([{}])].map(is_noted), [true, false]);
+}
+
+#[test]
+fn a_forced_launch_that_marathon_rejects_restores_the_count() {
+    let mut model = after_a_bad_version(&app("bad", 2, 0.5));
+    assert_outcome(&model.launch(&app("fixed", 2, 7.0), FORCED_ROLLBACK), AppOutcome::Failed, "status 422");
+    assert_eq!((model.definition(), model.fewest_healthy), (&app("bad", 2, 0.5), 1));
+}
+
+#[test]
+fn a_launch_fails_if_another_change_takes_its_place() {
+    for (keys, kind, text) in [
+        (json!({"cmd": "good"}), AppOutcome::Failed, "replaced by another change"),
+        (json!({"instances": 0}), AppOutcome::Failed, "replaced by another change"),
+        (json!({"instances": 1}), AppOutcome::Waiting, "changed again"),
+    ] {
+        let mut model = Model::running(&app("good", 2, 1.0));
+        model.other_change = Some((model.fake.elapsed + Duration::from_secs(10), keys));
+        assert_outcome(&model.launch(&app("bad", 2, 1.0), ROLLBACK), kind, text);
+        assert_eq!(model.versions.len(), 3, "the other change stays");
+    }
+}
+
+#[test]
+fn a_launch_outlasts_an_election_until_its_timeout() {
+    for (command, seconds, kind, text) in [
+        ("new", 15, AppOutcome::Running, "2 of 2"),
+        ("bad", 15, AppOutcome::RolledBack, "timed out"),
+        ("bad", 900, AppOutcome::Unknown, "not rolled back"),
+    ] {
+        let mut model = Model::running(&app("good", 2, 1.0));
+        let now = model.fake.elapsed;
+        model.election = now + Duration::from_secs(1)..now + Duration::from_secs(seconds);
+        assert_outcome(&model.launch(&app(command, 2, 1.0), ROLLBACK), kind, text);
+    }
+}
+
+#[test]
+fn tasks_that_never_become_ready_are_cleared_away() {
+    let checked = |command| {
+        let mut app = app(command, 2, 1.0);
+        (app["healthChecks"], app["readinessChecks"]) = (json!([]), json!([{}]));
+        app
+    };
+    let mut model = Model::running(&checked("good"));
+    assert_eq!(model.launch(&checked("unready"), ROLLBACK).kind, AppOutcome::RolledBack);
+    assert_eq!((model.commands(), model.fewest_healthy), (vec!["good"; 2], 2));
+}
+
+#[test]
+fn a_rollback_after_two_failures_restores_the_last_count() {
+    let mut model = Model::running(&app("good", 3, 1.0));
+    for instances in [2, 1].repeat(15) {
+        model.launch(&app("good", instances, 1.0), PLAIN);
+    }
+    model.deploy(&app("bad", 2, 1.0), false);
+    assert_eq!(model.launch(&app("bad too", 2, 1.0), FORCED_ROLLBACK).kind, AppOutcome::RolledBack);
+    assert_eq!(model.commands(), ["good"]);
+}
+
+#[test]
+fn an_http_check_without_a_host_port_is_explained() {
+    let mut web = app("web", 1, 1.0);
+    (web["ipAddress"], web["healthChecks"]) = (json!({}), json!([{"protocol": "HTTP", "port": 80}]));
+    for dry_run in [true, false] {
+        let outcome = Model::default().launch(&web, LaunchOptions { dry_run, ..PLAIN });
+        assert_outcome(&outcome, AppOutcome::Failed, "needs a host port");
+    }
+    web["healthChecks"] = json!([{"protocol": "COMMAND"}]);
+    assert!(Model::default().launch(&web, PLAIN).is_ok());
 }

@@ -19,6 +19,8 @@ const DEPLOY: DeployOptions = DeployOptions { force: false, waits: true, timeout
 const PLAIN: LaunchOptions =
     LaunchOptions { deploy: DEPLOY, keeps_instances: false, rolls_back: false, dry_run: false };
 const FORCE: LaunchOptions = LaunchOptions { deploy: DeployOptions { force: true, ..DEPLOY }, ..PLAIN };
+const ROLLBACK: LaunchOptions = LaunchOptions { rolls_back: true, ..PLAIN };
+const FORCED_ROLLBACK: LaunchOptions = LaunchOptions { rolls_back: true, ..FORCE };
 
 fn app(command: &str, instances: usize, minimum: f64) -> Value {
     json!({"id": ID, "cmd": command, "instances": instances, "healthChecks": [{}],

@@ -1,8 +1,11 @@
 //! A model of Marathon 1.1.5 with one app, `/shop/app`, and of its volumes. Time passes with each request.
 //!
-//! A task becomes healthy unless its command is `bad`. Older tasks have lower IDs, so a restart kills those first.
+//! A task becomes healthy unless its command starts with `bad`, and ready unless it is `unready`. Older tasks have
+//! lower IDs, so a restart kills those first.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
+use std::time::Duration;
 
 use serde_json::{Value, json};
 use transport::Command;
@@ -10,6 +13,9 @@ use transport::Command;
 use crate::fake::{Fake, Services};
 use crate::view::tests::http;
 use facts::{Answer, HttpRequest, Question};
+
+/// The default of `zk_max_versions`.
+const KEPT_VERSIONS: usize = 25;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum State {
@@ -32,7 +38,12 @@ pub(super) struct Model {
     pub(super) fake: Fake,
     /// The app's definitions, oldest first.
     pub(super) versions: Vec<Value>,
-    last_config_change: usize,
+    /// The versions that changed more than `instances`.
+    config_changes: Vec<usize>,
+    /// While it lasts, Marathon has no leader.
+    pub(super) election: Range<Duration>,
+    /// The keys that another operator changes by force, and when.
+    pub(super) other_change: Option<(Duration, Value)>,
     pub(super) tasks: BTreeMap<String, Task>,
     launched: usize,
     /// The old tasks that the deployment in progress has yet to kill.
@@ -85,10 +96,26 @@ impl Model {
         self.fewest_healthy = self.fewest_healthy.min(self.ids(&[State::Healthy]).len());
     }
 
+    fn last_config_change(&self, version: usize) -> usize {
+        self.config_changes.iter().copied().rfind(|change| *change <= version).unwrap_or(0)
+    }
+
+    /// `UNIQUE` considers only the launched tasks of the current definition (ResourceMatcher.scala).
+    fn free_agent(&self) -> &'static str {
+        let is_current = |id: &String| self.tasks[id].version >= self.last_config_change(usize::MAX);
+        let is_taken = self.live().iter().any(|id| is_current(id) && self.tasks[id].host == "agent-1");
+        if is_taken && self.definition()["constraints"][0][1] == "UNIQUE" { "agent-2" } else { "agent-1" }
+    }
+
     fn tick(&mut self) {
+        if let Some((_, keys)) = self.other_change.take_if(|(time, _)| *time <= self.fake.elapsed) {
+            self.deploy(&keys, false);
+        }
+        let works = |command: &str| !command.starts_with("bad") && command != "unready";
         for id in self.ids(&[State::Starting]) {
             let task = self.tasks.get_mut(&id);
-            let Some(task) = task.filter(|task| self.versions[task.version]["cmd"] != "bad") else {
+            let Some(task) = task.filter(|task| works(self.versions[task.version]["cmd"].as_str().unwrap()))
+            else {
                 continue;
             };
             task.state = State::Healthy;
@@ -98,20 +125,25 @@ impl Model {
             }
         }
         let old = self.deployment.as_ref().map_or(0, Vec::len);
-        for _ in self.live().len()..self.instances() + old {
+        let over_capacity = if self.has_volumes() { 0 } else { old };
+        let free_agent = self.free_agent();
+        for _ in self.live().len()..self.instances() + over_capacity {
             self.launched += 1;
             let id = self.ids(&[State::Suspended]).pop().unwrap_or(format!("shop_app.{:03}", self.launched));
             self.data.entry(id.clone()).or_default();
-            let task = Task { host: "agent-1", state: State::Starting, version: self.versions.len() - 1 };
+            let host = self.tasks.get(&id).map_or(free_agent, |suspended| suspended.host);
+            let task = Task { host, state: State::Starting, version: self.versions.len() - 1 };
             self.tasks.insert(id, task);
         }
-        if old == 0 && self.ids(&[State::Starting]).is_empty() {
+        // A deployment waits only for the tasks that it has launched.
+        let is_awaited = |id: &String| self.tasks[id].version + 1 == self.versions.len();
+        if old == 0 && !self.ids(&[State::Starting]).iter().any(is_awaited) {
             self.deployment = None;
         }
     }
 
     /// Starts the deployment of changed `keys`, in place of any other.
-    fn deploy(&mut self, keys: &Value, is_restart: bool) {
+    pub(super) fn deploy(&mut self, keys: &Value, is_restart: bool) {
         let mut app = self.definition().clone();
         let mut is_upgrade = false;
         for (key, value) in keys.as_object().unwrap() {
@@ -122,18 +154,47 @@ impl Model {
             return;
         }
         if is_upgrade {
-            self.last_config_change = self.versions.len();
+            self.config_changes.push(self.versions.len());
         }
         let minimum = app["upgradeStrategy"]["minimumHealthCapacity"].as_f64().unwrap();
         self.versions.push(app);
         let live = self.live();
         let (killed, old) = if is_upgrade || is_restart {
-            live.split_at(live.len().saturating_sub((self.instances() as f64 * minimum).ceil() as usize))
+            let mut kept = (self.instances() as f64 * minimum).ceil() as usize;
+            if self.has_volumes() {
+                kept = kept.min(self.instances().saturating_sub(1));
+            }
+            live.split_at(live.len().saturating_sub(kept))
         } else {
             (live.get(self.instances()..).unwrap_or_default(), &[][..])
         };
         killed.iter().for_each(|id| self.kill(id));
         self.deployment = Some(old.to_vec());
+    }
+
+    fn stored(&self, number: usize) -> Value {
+        let mut app = self.versions[number].clone();
+        app["version"] = version(number).into();
+        app["versionInfo"] = json!({"lastConfigChangeAt": version(self.last_config_change(number))});
+        app
+    }
+
+    /// The results exist only as long as their deployment.
+    fn app_with_readiness(&self) -> Value {
+        let mut app = self.app();
+        let is_checking = self.deployment.is_some() && app["readinessChecks"][0].is_object();
+        let checked =
+            self.tasks.iter().filter(|(_, task)| is_checking && task.version + 1 == self.versions.len());
+        app["readinessCheckResults"] =
+            checked.map(|(id, task)| json!({"taskId": id, "ready": task.state == State::Healthy})).collect();
+        app
+    }
+
+    /// Two of the rules in AppDefinition.scala.
+    fn is_invalid(&self, keys: &Value) -> bool {
+        let changes = |key: &str| !keys[key].is_null() && keys[key] != self.definition()[key];
+        keys["upgradeStrategy"]["minimumHealthCapacity"].as_f64() > Some(1.0)
+            || self.has_volumes() && ["cpus", "mem", "disk"].into_iter().any(changes)
     }
 
     fn app(&self) -> Value {
@@ -150,9 +211,7 @@ impl Model {
                 "localVolumes": Vec::from_iter(self.has_volumes().then(|| json!({"persistenceId": id}))),
             })
         };
-        let mut app = self.definition().clone();
-        app["version"] = version(self.versions.len() - 1).into();
-        app["versionInfo"] = json!({"lastConfigChangeAt": version(self.last_config_change)});
+        let mut app = self.stored(self.versions.len() - 1);
         app["deployments"] = self.deployment.iter().map(|_| json!({"id": "d"})).collect();
         app["tasks"] = self.tasks.iter().map(task).collect();
         app["tasksRunning"] = self.live().len().into();
@@ -162,7 +221,8 @@ impl Model {
         app
     }
 
-    fn get(&self, path: &str) -> Answer {
+    fn get(&self, path: &str, query: &str) -> Answer {
+        let history = self.versions.len().saturating_sub(KEPT_VERSIONS)..self.versions.len();
         match path {
             "/v2/info" => http(&json!({"version": "1.1.5"})),
             "/state" => {
@@ -172,18 +232,28 @@ impl Model {
             }
             _ if self.versions.is_empty() => status(404),
             "/v2/apps" => http(&json!({"apps": [self.app()]})),
+            "/v2/apps/shop/app" if query == "embed=app.readiness" => {
+                http(&json!({"app": self.app_with_readiness()}))
+            }
             "/v2/apps/shop/app" => http(&json!({"app": self.app()})),
-            _ => match path.strip_prefix("/v2/apps/shop/app/versions/") {
-                Some(number) => http(&self.versions[number.parse::<usize>().unwrap()]),
-                None => status(404),
+            "/v2/apps/shop/app/versions" => http(&json!({"versions": Vec::from_iter(history.map(version))})),
+            _ => match path
+                .strip_prefix("/v2/apps/shop/app/versions/")
+                .map(|number| number.parse::<usize>().unwrap())
+            {
+                Some(number) if history.contains(&number) => http(&self.stored(number)),
+                _ => status(404),
             },
         }
     }
 
     fn respond(&mut self, request: &HttpRequest) -> Answer {
         let (path, query) = request.path.split_once('?').unwrap_or((&request.path, ""));
+        if self.election.contains(&self.fake.elapsed) {
+            return status(503);
+        }
         if request.method == "GET" {
-            return self.get(path);
+            return self.get(path, query);
         }
         let body: Value = serde_json::from_str(&request.body).unwrap_or_default();
         let ids: Vec<String> = serde_json::from_value(body["ids"].clone()).unwrap_or_default();
@@ -193,6 +263,7 @@ impl Model {
             ("/v2/tasks/delete", "wipe=true") => self.tasks.retain(|id, _| !ids.contains(id)),
             ("/v2/tasks/delete", "") if is_locked => {}
             ("/v2/tasks/delete", "") => ids.iter().for_each(|id| self.kill(id)),
+            _ if self.is_invalid(&body) => return status(422),
             _ if is_locked && body != *self.definition() => return status(409),
             ("/v2/tasks/delete", _) => {
                 ids.iter().for_each(|id| self.kill(id));

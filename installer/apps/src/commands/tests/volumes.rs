@@ -5,9 +5,15 @@ use crate::recovery::Choice;
 const OLD: &str = "shop_app.001";
 
 fn database(command: &str) -> Value {
-    let mut app = app(command, 1, 0.0);
+    let mut app = app(command, 1, 0.5);
     let volume = json!({"containerPath": "data", "persistent": {"size": 10}});
     app["container"] = json!({"docker": {"image": "db"}, "volumes": [volume]});
+    app
+}
+
+fn replicas(command: &str) -> Value {
+    let mut app = database(command);
+    (app["instances"], app["constraints"]) = (2.into(), json!([["hostname", "UNIQUE"]]));
     app
 }
 
@@ -83,9 +89,73 @@ fn a_constraint_cannot_exclude_the_agent_of_a_volume() {
 
 #[test]
 fn the_owner_of_a_docker_volume_is_explained_at_its_creation_and_after_a_crash() {
-    assert_eq!(Model::running(&database("chown -R db /data && db")).fake.messages, [""; 0]);
+    let is_explained = |model: &Model| model.fake.messages.concat().contains("must `chown` its volume");
+    assert!(!is_explained(&Model::running(&database("chown -R db /data && db"))));
     let mut model = Model::running(&database("db"));
-    assert!(model.fake.messages[0].contains("must `chown` its volume"));
+    assert!(is_explained(&model));
     model.launch(&database("bad"), PLAIN);
     assert!(model.condition().contains("docs/volumes.md#owners"));
+}
+
+#[test]
+fn only_a_launch_that_creates_a_volume_points_to_the_guard() {
+    let mut model = Model::default();
+    let points = [database("db"), database("new"), replicas("new")].map(|app| {
+        model.fake.messages.clear();
+        model.launch(&app, PLAIN);
+        model.fake.messages.concat().contains("docs/volumes.md#wait-for-the-data")
+    });
+    assert_eq!(points, [true, false, true]);
+}
+
+#[test]
+fn replicas_get_their_own_agents_wherever_the_launch_is_stopped() {
+    for exists in [false, true] {
+        at_every_step(|fault| {
+            let mut model = if exists { Model::running(&database("old")) } else { Model::default() };
+            model.fake.planned = Some(fault);
+            let outcome = model.launch(&replicas("db"), PLAIN);
+            assert!(!outcome.is_ok() || model.commands() == ["db"; 2], "{fault:?}");
+            let has_happened = model.fake.next_run();
+
+            assert!(model.launch(&replicas("db"), PLAIN).is_ok(), "{fault:?}");
+            let agents = Vec::from_iter(model.tasks.values().map(|task| task.host));
+            assert_eq!(agents, ["agent-1", "agent-2"], "{fault:?}");
+            has_happened
+        });
+    }
+}
+
+#[test]
+fn a_rollback_restores_the_definition_and_then_the_count() {
+    let mut model = Model::running(&database("db"));
+    assert_outcome(&model.launch(&replicas("bad"), ROLLBACK), AppOutcome::RolledBack, "1 of 1");
+    assert_eq!((model.commands(), model.live()), (vec!["db"], vec![OLD.to_owned()]));
+}
+
+#[test]
+fn a_rollback_finds_the_last_good_version_when_none_of_its_tasks_is_left() {
+    for second in ["bad", "bad too"] {
+        at_every_step(|fault| {
+            let mut model = Model::running(&database("db"));
+            model.fake.planned = Some(fault);
+            model.launch(&database("bad"), PLAIN);
+            let has_happened = model.fake.next_run();
+
+            let outcome = model.launch(&database(second), FORCED_ROLLBACK);
+            assert_eq!(outcome.kind, AppOutcome::RolledBack, "{fault:?}: {outcome:?}");
+            assert_eq!((model.commands(), model.fake.launches.len()), (vec!["db"], 0), "{fault:?}");
+            has_happened
+        });
+    }
+}
+
+#[test]
+fn a_rollback_does_not_skip_a_version_that_others_have_deployed() {
+    let mut model = Model::running(&database("db"));
+    model.launch(&database("bad"), PLAIN);
+    model.deploy(&database("newer schema"), false);
+    model.deploy(&database("bad"), false);
+    let outcome = model.launch(&database("bad too"), FORCED_ROLLBACK);
+    assert_outcome(&outcome, AppOutcome::Waiting, "no version that is known to have worked");
 }
