@@ -36,7 +36,7 @@ def findings(said: str, name: str) -> list[dict[str, str]]:
 
 
 class Events:
-    """Each public method but `run` and `launch` is an event. It returns what it has done."""
+    """Each public method but `run`, `launch` and `initialize` is an event. It returns what it has done."""
 
     def __init__(self, shop: Shop) -> None:
         self.shop = shop
@@ -80,6 +80,13 @@ class Events:
         # Marathon continues the deployment of a killed launch, and the tool advises `--force` to replace it.
         self.run("apps launch", "--file", str(file), *(["--force"] if self.signal else []))
 
+    def initialize(self, *databases: str) -> None:
+        """Launches the shop so that these databases accept new volumes, and then so that they no longer do."""
+        for value in ("yes", "no"):
+            for name in databases:
+                self.shop.apps[name]["env"]["INITIALIZE"] = value
+            self.launch()
+
     def change(self) -> str:
         name = self.chance.choice(["zookeeper_snapshots_kept", "etcd_snapshot_count", "mesos_open_files", "attributes"])
         if name == "attributes":
@@ -120,7 +127,10 @@ class Events:
         name, counts = self.chance.choice([("db", [1, 2]), ("ledger", [2, 1])])
         for count in counts:
             self.shop.apps[name]["instances"] = count
-            self.launch()
+            if (name, count) == ("ledger", 2):
+                self.initialize(name)
+            else:
+                self.launch()
         return f"{name} to {counts[0]} and back"
 
     def back_up(self) -> str:
@@ -235,8 +245,11 @@ def follow_volume_advice(events: Events, said: str) -> bool:
 def settle(events: Events, is_fault: bool) -> None:
     """Follows the tool's advice until the shop is whole and `verify` passes."""
     shop, deadline = events.shop, time.time() + (RECOVERY if is_fault else 60)
-    # A task whose agent has dropped its volume never starts by itself.
-    while (lack := shop.lack()) and not (events.abandoned and follow_volume_advice(events, shop.run("verify")[1])):
+    while lack := shop.lack():
+        # A database whose volume was dropped or lost never starts by itself.
+        needs_recovery = events.abandoned or (is_fault and "was lost with its agent" in shop.run("status")[1])
+        if needs_recovery and follow_volume_advice(events, shop.run("verify")[1]):
+            break
         if time.time() > deadline:
             raise Violation(f"the shop does not recover: {lack}")
         time.sleep(1)
@@ -284,7 +297,7 @@ def open_shop(shop: Shop) -> Events:
     for agent in shop.hosts("agent"):
         shop.load_image(agent)
     events = Events(shop)
-    events.launch()
+    events.initialize(*DATABASES)
     take(events, Events.back_up, 0)
     return events
 

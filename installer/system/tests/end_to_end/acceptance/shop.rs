@@ -22,6 +22,9 @@ pub(super) fn open(lab: &mut Lab) {
     let others = lab.tasks().len();
     let file = example.join("apps.json");
     let file = file.to_str().unwrap();
+    let first =
+        fs_err::read_to_string(file).unwrap().replace(r#""INITIALIZE": "no""#, r#""INITIALIZE": "yes""#);
+    lab.launch_file(&serde_json::from_str(&first).unwrap()).exit(0);
     lab.apps("launch", &["--file", file]).exit(0);
     lab.await_tasks(others + TASKS);
     let again = lab.apps("launch", &["--file", file, "--dry-run"]).exit(0);
