@@ -75,7 +75,9 @@ fn line_of_kind(name: &str, checks: &[&Finding]) -> String {
     let mut telling = telling.map(|check| (check.host.is_none() || level == Level::Skipped, &check.seen));
     let text = match telling.next() {
         Some(first @ (true, seen)) if telling.all(|other| other == first) => indented(seen, 4),
-        _ if level == Level::Skipped => quantity(checks.len(), "check"),
+        Some((_, seen)) if level == Level::Skipped => {
+            format!("{}, such as {}", quantity(checks.len(), "check"), indented(seen, 4))
+        }
         _ => {
             let counts = [
                 (failed, "failed"),

@@ -529,6 +529,13 @@ fn marathon_lb_must_have_the_applications_of_its_groups() {
         judged(all(&[&web, &own]), config("backend shop_web_v2_20005\nbackend own_20123\n"));
     assert_eq!((level, seen.as_str(), waits), (Level::Failed, "HAProxy has no backend for /shop/web", true));
     assert_eq!(judged(all(&[]), config("")).0, Level::Skipped);
+    let levels = [json!([]), json!([{"alive": false}]), json!([{"alive": true}])].map(|results| {
+        let mut checked = web.clone();
+        checked["healthChecks"] = json!([{}]);
+        checked["tasks"][0]["healthCheckResults"] = results;
+        judged(all(&[&checked]), config("")).0
+    });
+    assert_eq!(levels, [Level::Skipped, Level::Skipped, Level::Failed]);
     let (level, _, waits) = judged(all(&[&web]), Answer::Nothing);
     assert_eq!((level, waits), (Level::Failed, false));
 }

@@ -75,7 +75,7 @@ fn of_host(asked: &Asked<'_>, apps: Option<&Value>) -> Finding {
         apps["apps"].as_array().into_iter().flatten().filter(|app| is_served(app, &groups)).collect();
     if wanted.is_empty() {
         return skipped(format!(
-            "no application in the load balancer's groups has a task (groups: {})",
+            "no application in the load balancer's groups has a healthy task (groups: {})",
             groups.join(", ")
         ));
     }
@@ -95,7 +95,7 @@ fn of_host(asked: &Asked<'_>, apps: Option<&Value>) -> Finding {
 }
 
 /// Whether marathon-lb must have a backend for `app`. That requires the application to be in one of the load balancer's
-/// `groups`. The application must also have a port and at least one task.
+/// `groups`. The application must also have a port and at least one healthy task.
 fn is_served(app: &Value, groups: &[&str]) -> bool {
     let labels = app["labels"].as_object();
     // Match both the label `HAPROXY_GROUP` and the labels for single ports, such as `HAPROXY_0_GROUP`.
@@ -108,15 +108,18 @@ fn is_served(app: &Value, groups: &[&str]) -> bool {
     let some = |list: &Value| list.as_array().is_some_and(|items| !items.is_empty());
     let has_port =
         some(&app["ports"]) || some(&app["portDefinitions"]) || some(&app["ipAddress"]["discovery"]["ports"]);
-    // Skip two kinds of applications that may have no backend under their own name. An application with health checks
-    // has no backend if all its tasks are unhealthy. An application with the label `HAPROXY_DEPLOYMENT_GROUP` is merged
-    // with others under another name.
-    let settled = !some(&app["healthChecks"]) && app["labels"]["HAPROXY_DEPLOYMENT_GROUP"].is_null();
+    // Such an application is merged with others under another name.
+    let is_merged = !app["labels"]["HAPROXY_DEPLOYMENT_GROUP"].is_null();
+    let is_healthy = |task: &&Value| {
+        let results = &task["healthCheckResults"];
+        let passes = results.as_array().into_iter().flatten().all(|result| result["alive"] == true);
+        !some(&app["healthChecks"]) || some(results) && passes
+    };
     let has_address = |task: &Value| app["ipAddress"].is_null() || some(&task["ipAddresses"]);
     in_group
         && has_port
-        && settled
-        && app["tasks"].as_array().is_some_and(|tasks| tasks.iter().any(has_address))
+        && !is_merged
+        && app["tasks"].as_array().is_some_and(|tasks| tasks.iter().filter(is_healthy).any(has_address))
 }
 
 /// Extracts `NAME` from each `backend NAME_PORT` line of an HAProxy configuration.
