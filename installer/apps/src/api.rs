@@ -257,7 +257,8 @@ pub struct Task {
     pub id: String,
     /// The agent that runs the task.
     pub host: String,
-    /// The task's Mesos state. Null for versions of Marathon that do not report it.
+    /// The task's Mesos state, or `TASK_UNREACHABLE` if `apps list` finds its agent unreachable. Null for versions of
+    /// Marathon that do not report it.
     pub state: Option<String>,
     /// The task's own IP addresses, if it has any.
     pub addresses: Vec<IpAddr>,
@@ -275,10 +276,11 @@ pub struct Task {
 impl From<&App> for AppState {
     fn from(app: &App) -> Self {
         let failure = app.last_task_failure.as_ref();
+        let unreachable = app.unreachable_tasks().filter(|task| task.is_running()).count();
         Self {
             id: app.id.clone(),
             instances: app.instances,
-            running: app.tasks_running,
+            running: app.tasks_running.saturating_sub(unreachable as u64),
             staged: app.tasks_staged,
             deploying: app.is_deploying(),
             tasks: app.tasks.iter().map(|task| Task::of(task, app.network())).collect(),
@@ -370,10 +372,10 @@ impl Task {
         Self {
             id: task.id.clone(),
             host: task.host.clone(),
-            state: task.state.clone(),
+            state: if task.is_unreachable { Some("TASK_UNREACHABLE".to_owned()) } else { task.state.clone() },
             addresses: addresses.filter_map(|address| address.ip_address.parse().ok()).collect(),
             reachable_at: Vec::new(),
-            healthy: task.is_healthy(),
+            healthy: task.is_healthy().filter(|_| !task.is_unreachable),
             since: task.began().map(ToOwned::to_owned),
             ports: task.ports.iter().filter_map(|port| u16::try_from(*port).ok()).collect(),
         }

@@ -68,6 +68,28 @@ impl View {
             let cause = "`apps recover` has not finished; unless it is still running, run it again";
             return (Condition::Recovering, Some(cause.to_owned()));
         }
+        let (condition, cause) = self.condition_of_tasks(app);
+        let lost = few(app.tasks.iter().filter(|task| task.has_lost_volumes()).map(|task| &task.host));
+        if lost.is_empty() || app.instances == 0 {
+            return (condition, cause);
+        }
+        let loss = "the application lost its persistent volume";
+        let data = format!("its original data is on {lost}, and `apps recover` restores that data");
+        match (condition, cause) {
+            (Condition::Running, _) => {
+                (Condition::Replaced, Some(format!("{loss} and is running on a new, empty one; {data}")))
+            }
+            (_, Some(cause)) => (condition, Some(format!("{loss}; {data}; {cause}"))),
+            (_, None) => (Condition::Stuck, Some(format!("{loss}; {data}"))),
+        }
+    }
+
+    fn condition_of_tasks(&self, app: &App) -> (Condition, Option<String>) {
+        let unreachable: Vec<&Task> = app.unreachable_tasks().collect();
+        if !unreachable.is_empty() {
+            let (tasks, outlook) = (of_its_tasks(&unreachable), self.outlook(app.has_volumes()));
+            return (Condition::Stuck, Some(format!("the agent of {tasks} is unreachable; {outlook}")));
+        }
         let unknown_tasks: Vec<&Task> = self.unknown_tasks(app).collect();
         if !unknown_tasks.is_empty() {
             return (
@@ -113,15 +135,7 @@ impl View {
             return (Condition::Stuck, Some(cause));
         }
         if !is_short && !app.is_deploying() {
-            let lost = few(app.tasks.iter().filter(|task| task.has_lost_volumes()).map(|task| &task.host));
-            if lost.is_empty() || app.instances == 0 {
-                return (Condition::Running, None);
-            }
-            let cause = format!(
-                "the application lost its persistent volume and is running on a new, empty one; its \
-                 original data is on {lost}, and `apps recover` restores that data"
-            );
-            return (Condition::Replaced, Some(cause));
+            return (Condition::Running, None);
         }
         if obstacle.is_some() {
             return (Condition::Stuck, obstacle);
@@ -321,6 +335,17 @@ mod tests {
             ),
             "{shown}"
         );
+    }
+
+    #[test]
+    fn a_database_that_rejects_its_replacement_volume_shows_the_loss() {
+        let lost = json!({"state": "TASK_LOST", "host": "b", "stagedAt": "1", "localVolumes": [{}]});
+        let tasks = json!([lost, {"state": "TASK_STAGING", "host": "a", "localVolumes": [{}]}]);
+        for (state, shown) in [("TASK_LOST", "stuck"), ("TASK_FAILED", "failing")] {
+            let text =
+                condition(json!({"tasks": tasks, "lastTaskFailure": failure(state, "11:59", "11:00")}));
+            assert!(text.starts_with(shown) && text.contains("its original data is on b,"), "{text}");
+        }
     }
 
     #[test]

@@ -94,6 +94,15 @@ pub fn checks(proof: &Proof<'_>) -> Vec<Finding> {
     findings
 }
 
+/// Reports each agent that [`View::probe_agents`] has found unreachable.
+pub fn unreachable_agents(cluster: &Cluster, view: &View) -> Vec<Finding> {
+    let finding = |(agent, seen): (&str, String)| {
+        Finding::new(APPLICATIONS, cluster.host(agent).map(|host| &host.name), Level::Failed, seen)
+            .with_remedy("Bring the host back before then. Afterwards, volumes need `apps recover`: docs/volumes.md#a-lost-volume")
+    };
+    view.unreachable_agents().into_iter().map(finding).collect()
+}
+
 fn tasks_known(proof: &Proof<'_>, view: &View, master: &Master) -> Vec<Finding> {
     let mut unknown_tasks: BTreeMap<_, Vec<(&App, &Task)>> = BTreeMap::new();
     for app in &view.apps {

@@ -36,6 +36,7 @@ pub mod store;
 pub mod tasks;
 mod undo;
 pub mod unfinished;
+mod unreachable;
 mod update;
 mod version;
 pub mod view;

@@ -73,6 +73,13 @@ impl<'a> Session<'a> {
         })
     }
 
+    /// Marks the tasks in `view` whose agents are unreachable.
+    pub fn probe_agents(&mut self, view: &mut View) {
+        let masters = self.reachable.iter().filter(|(host, _)| host.has("mesos-master"));
+        let masters = Vec::from_iter(masters.map(|(host, _)| host.name.clone()));
+        view.probe_agents(self.hosts, &masters, |_| true);
+    }
+
     pub(super) fn marathon_name(&self) -> String {
         format!("Marathon on {}", commas(self.marathon.hosts()))
     }

@@ -219,6 +219,10 @@ impl App {
         self.tasks.iter().filter(|task| task.is_live())
     }
 
+    pub(crate) fn unreachable_tasks(&self) -> impl Iterator<Item = &Task> {
+        self.tasks.iter().filter(|task| task.is_unreachable)
+    }
+
     /// How many of the requested instances have no running or starting task.
     pub(crate) fn missing(&self) -> usize {
         usize::try_from(self.instances).unwrap_or(usize::MAX).saturating_sub(self.live_tasks().count())
@@ -315,6 +319,9 @@ pub(crate) struct Task {
     pub(crate) ports: Vec<u64>,
     health_check_results: Vec<Option<Health>>,
     pub(crate) local_volumes: Vec<Volume>,
+    /// Whether a probe of its agent has failed, whatever Marathon reports.
+    #[serde(skip)]
+    pub(crate) is_unreachable: bool,
 }
 
 #[derive(Debug, Clone, Default, Deserialize)]

@@ -24,6 +24,8 @@ pub struct Master {
     pub(crate) tasks: BTreeSet<String>,
     /// The deadline for agents to re-register after the master's election.
     pub(crate) waits_until: Option<Timestamp>,
+    /// How long an agent may miss pings before the master removes it.
+    pub(crate) agent_timeout: Option<Duration>,
 }
 
 /// A registered agent.
@@ -133,10 +135,10 @@ impl Master {
         if elected.next().is_some() {
             return Err("more than one master claims to be the leader");
         }
-        let waits_until = state.waits_until();
+        let (waits_until, agent_timeout) = (state.waits_until(), state.agent_timeout());
         let tasks = state.frameworks.iter_mut().flat_map(|framework| std::mem::take(&mut framework.tasks));
         let tasks = tasks.chain(state.orphan_tasks).map(|task| task.id).collect();
-        Ok(Self { agents: state.slaves, frameworks: state.frameworks, tasks, waits_until })
+        Ok(Self { agents: state.slaves, frameworks: state.frameworks, tasks, waits_until, agent_timeout })
     }
 
     /// Whether the agent on a host is registered and connected.
@@ -151,9 +153,18 @@ impl Master {
 }
 
 impl State {
+    /// Mesos 1.0 has renamed `slave` to `agent` in its flags.
+    fn flag(&self, name: &str) -> Option<&str> {
+        self.flags.get(name).or_else(|| self.flags.get(&name.replace("slave", "agent")))?.as_str()
+    }
+
+    fn agent_timeout(&self) -> Option<Duration> {
+        let interval = parse_duration(self.flag("slave_ping_timeout")?).ok()?;
+        interval.checked_mul(self.flag("max_slave_ping_timeouts")?.parse().ok()?)
+    }
+
     fn waits_until(&self) -> Option<Timestamp> {
-        let names = ["slave_reregister_timeout", "agent_reregister_timeout"];
-        let limit = names.iter().find_map(|name| self.flags.get(*name)?.as_str())?;
+        let limit = self.flag("slave_reregister_timeout")?;
         let elected = Duration::try_from_secs_f64(self.elected_time?.floor()).ok()?;
         Timestamp::UNIX_EPOCH.checked_add(elected.checked_add(parse_duration(limit).ok()?)?).ok()
     }

@@ -1,12 +1,13 @@
 //! `status`: shows the current state of every host's services.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use super::{Common, Exit, Failure};
 use crate::line::Summary;
 use crate::report::{
-    Format, HostStatus, count_services, json_line, print, show_findings, show_problems, show_services,
-    show_summary_as,
+    Format, HostStatus, count_services, json_line, print, show_findings, show_paragraphs, show_problems,
+    show_services, show_summary_as,
 };
 use crate::support::finish;
 use crate::support::host_args::HostArgs;
@@ -19,9 +20,9 @@ use deploy::run::{HostRun, Run};
 use facts::finding::Finding;
 use facts::redact::Redactor;
 use facts::{leaders, problems};
-use model::diagnostic::{Explain as _, Explanation, commas, quantity};
+use model::diagnostic::{Explain as _, Explanation, commas, few, quantity};
 use model::{HostName, UnitName};
-use planner::checks::MOUNTS;
+use planner::checks::{MOUNTS, UNKNOWN};
 
 /// An unhealthy service that started less than this long ago may be in a crash loop.
 const JUST_STARTED: Duration = Duration::from_secs(15);
@@ -70,8 +71,10 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
 /// The data that `status` shows: the services of all hosts, and the problems of the cluster.
 pub(super) struct ClusterStatus {
     hosts: Vec<(HostName, Result<HostStatus, Explanation>)>,
-    /// One output line for each host that is the elected leader of an ensemble.
-    leaders: Vec<String>,
+    /// Output lines about the elected leaders, and other notes.
+    notes: Vec<String>,
+    /// What `apply` would change on each host that has drifted.
+    changes: Vec<(HostName, String)>,
     findings: Vec<Finding>,
     of_applications: Vec<Finding>,
 }
@@ -82,6 +85,9 @@ impl ClusterStatus {
     pub(super) fn of(prepared: &Prepared, run: &mut Run<'_>) -> Result<Self, Failure> {
         run.plan(&prepared.converge());
         let cluster = &prepared.cluster;
+        let findings = [standing(run), run.service_warnings()?].concat();
+        let of_applications = run.problems_of_applications()?;
+        // This comes last, so that a host that was lost during the queries above is unreachable.
         let hosts = run.on_all(|host| {
             let mut status = of_host(host);
             let services = status.iter_mut().flat_map(|status| &mut status.services);
@@ -90,13 +96,11 @@ impl ClusterStatus {
             }
             (host.name().clone(), status)
         })?;
-        let leaders = run.hosts.iter().filter_map(leads).collect();
-        Ok(Self {
-            hosts,
-            leaders,
-            findings: [run.standing(), run.service_warnings()?].concat(),
-            of_applications: run.problems_of_applications()?,
-        })
+        let leaders = run.hosts.iter().filter_map(leads);
+        let notes =
+            leaders.chain(missing_leader(cluster, run)).chain(optional_credentials(cluster)).collect();
+        let changes = run.hosts.iter().filter_map(pending_changes).collect();
+        Ok(Self { hosts, notes, changes, findings, of_applications })
     }
 
     /// Formats the status for display. An unhealthy service is shown with the last lines of its systemd journal. For a
@@ -106,7 +110,9 @@ impl ClusterStatus {
         let findings = [&*self.findings, &self.of_applications].concat();
         let table = show_services(&self.hosts, &address_of);
         let problems = show_problems(&self.hosts, is_verbose, &address_of);
-        [table, self.leaders.concat(), problems, show_findings(&findings, &address_of)].concat()
+        let changes = self.changes.iter().map(|(host, text)| (host.as_str(), text.as_str()));
+        let changes = show_paragraphs(changes, &address_of);
+        [table, self.notes.concat(), problems, changes, show_findings(&findings, &address_of)].concat()
     }
 
     fn reports(&self, strict: &StrictArgs) -> impl Iterator<Item = HostReport> {
@@ -115,7 +121,9 @@ impl ClusterStatus {
             // Mark the host as failed if one of its mounts is missing. Its services can look healthy while they run on
             // the empty directory beneath the mount point.
             let counted = self.findings.iter().filter(|it| it.name == MOUNTS || strict.rejects(it));
-            if counted.chain(&self.of_applications).any(|it| it.fails() && it.host.as_ref() == Some(name)) {
+            if status.is_ok()
+                && counted.chain(&self.of_applications).any(|it| it.fails() && it.host.as_ref() == Some(name))
+            {
                 report.outcome = Outcome::Failed;
             }
             report
@@ -126,6 +134,45 @@ impl ClusterStatus {
         let findings = self.findings.iter().chain(&self.of_applications);
         self.reports(strict).map(Event::Host).chain(findings.cloned().map(Event::Check))
     }
+}
+
+/// The standing checks' findings, without those that only repeat an unknown fact: the check `unknown` lists these.
+fn standing(run: &Run<'_>) -> Vec<Finding> {
+    let mut unknown = BTreeSet::new();
+    for host in &run.hosts {
+        let texts = host.facts().into_iter().flat_map(|facts| facts.all_unknown());
+        unknown.extend(texts.map(|text| (Some(host.name().clone()), text)));
+    }
+    let mut findings = run.standing();
+    findings.retain(|it| it.name == UNKNOWN || !unknown.contains(&(it.host.clone(), it.seen.clone())));
+    findings
+}
+
+fn pending_changes(host: &HostRun<'_>) -> Option<(HostName, String)> {
+    host.known_drift().ok().filter(|changes| *changes > 0)?;
+    let (plan, facts) = (host.drift()?.ok()?, host.facts()?);
+    let steps = plan.steps.iter().filter(|step| !step.is_only_unread(host.desired(), facts));
+    Some((host.name().clone(), format!("`apply` would: {}", few(steps.map(|step| &step.action)))))
+}
+
+/// A master passes its health check without a leader, as when ZooKeeper is down.
+fn missing_leader(cluster: &Cluster, run: &Run<'_>) -> Option<String> {
+    const MASTER: &str = "mesos-master";
+    let follows = |host: &&HostRun<'_>| {
+        let led = host.facts().map(|facts| leaders(&host.desired().units, facts));
+        led.is_some_and(|units| units.iter().all(|unit| unit.role.as_str() != MASTER))
+    };
+    let followers = run.hosts.iter().filter(|host| host.resolved.has(MASTER)).filter(follows).count();
+    (followers > 0 && followers == cluster.with_role(MASTER).count())
+        .then(|| format!("no host is the leader for {MASTER}, so no task can start\n"))
+}
+
+/// This is no warning, because frameworks that use the HTTP API need the setting for good.
+fn optional_credentials(cluster: &Cluster) -> Option<String> {
+    let setting = cluster.with_role("mesos-master").next()?.vars.get("mesos_authentication")?;
+    let note = "note: with `mesos_authentication = \"accepted\"`, the masters admit agents and frameworks without \
+        credentials: docs/credentials.md\n";
+    (setting.as_str() == Some("accepted")).then(|| note.to_owned())
 }
 
 /// Returns an output line that lists the ensembles whose elected leader runs on this host. Returns `None` if the host

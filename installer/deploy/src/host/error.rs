@@ -205,7 +205,11 @@ pub fn relevant_lines(journal: &str) -> Vec<String> {
     let is_relevant = |line: &&str| {
         // Java and glog stack frames.
         let frames = ["at ", "... ", "@ ", "*** Check failure stack trace"];
-        !line.trim().is_empty() && !frames.iter().any(|frame| line.trim_start().starts_with(*frame))
+        // The ZooKeeper clients list their environment for each session.
+        let is_banner = line.contains("Client environment:");
+        !line.trim().is_empty()
+            && !is_banner
+            && !frames.iter().any(|frame| line.trim_start().starts_with(*frame))
     };
     let mut alike: BTreeMap<String, (usize, usize, &str)> = BTreeMap::new();
     for (age, line) in journal.lines().rev().filter(is_relevant).take(JOURNAL).enumerate() {
@@ -238,6 +242,12 @@ impl fmt::Display for Tail {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_environment_of_a_zookeeper_client_is_omitted() {
+        let journal = "ZOO_INFO@log_env@716: Client environment:host.name=m1\nConnection refused";
+        assert_eq!(relevant_lines(journal), ["Connection refused"]);
+    }
 
     #[test]
     fn a_native_stack_trace_does_not_hide_the_fatal_line() {

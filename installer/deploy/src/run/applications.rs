@@ -1,7 +1,7 @@
 //! Evaluates how a run affects the cluster's applications: which volumes would be lost, which drains would be refused,
 //! and which tasks must restart after a drain.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use super::{HostRun, Mission, Run, RunError, RunOptions};
@@ -66,7 +66,24 @@ impl Run<'_> {
             }
         }
         findings.retain(|finding| !finding.ok);
-        Ok([self.unfinished(), findings].concat())
+        Ok([self.unfinished(), self.unreachable_agents()?, findings].concat())
+    }
+
+    /// Reports the applications on agents that neither the run nor the masters can reach.
+    fn unreachable_agents(&mut self) -> Result<Vec<Finding>, RunError> {
+        let away =
+            self.hosts.iter().filter(|host| host.connection.is_err() && host.resolved.has("mesos-agent"));
+        let away = BTreeSet::from_iter(away.map(|host| host.name().to_string()));
+        if away.is_empty() {
+            return Ok(Vec::new());
+        }
+        let Some(mut view) = self.view()? else { return Ok(Vec::new()) };
+        let cluster = self.options.cluster;
+        let masters = Vec::from_iter(cluster.with_role("mesos-master").map(|host| host.name.clone()));
+        view.probe_agents(&mut self.connections(Vec::new(), &mut |_| {}), &masters, |agent| {
+            away.contains(agent)
+        });
+        Ok(health::unreachable_agents(cluster, &view))
     }
 
     /// The applications that have volumes on each agent. `None` if the cluster cannot have volumes, or Marathon does

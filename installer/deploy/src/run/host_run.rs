@@ -24,8 +24,8 @@ use repository::{PackageSet, RepositoryError};
 const ERROR_LIMIT: usize = 8000;
 
 /// The help text that is shown when a setting or another value could not be read from a host.
-pub(super) const UNKNOWN_REMEDY: &str = "Check with `status` that the queried services are healthy; if they \
-     are, the host may be overloaded. Then run the command again.";
+pub(super) const UNKNOWN_REMEDY: &str =
+    "If the queried services are healthy, the host may be overloaded: run the command again.";
 
 /// A host of a run, with everything learned about it.
 pub struct HostRun<'a> {

@@ -13,7 +13,12 @@ fn a_cluster_is_installed_left_alone_repaired_and_changed() {
     // The inventory of `lab up`, which users have too. `ensemble` and `rights` restart services with `init`'s, under tasks.
     let mut lab = Lab::up("life", 1, 2);
     // A master terminates after this time without ZooKeeper, whose restart takes long on a busy machine.
-    lab.set("vars", "mesos_master_flags", toml::toml! { zk_session_timeout = "40secs" });
+    // Agents get as many pings as with `init`, so that commands can run while one is powered off.
+    let flags = toml::toml! {
+        zk_session_timeout = "40secs"
+        max_slave_ping_timeouts = 24
+    };
+    lab.set("vars", "mesos_master_flags", flags);
     lab.take_steps(&[
         ("first apply", |lab| first_apply(lab)),
         ("second apply", |lab| second_apply(lab)),

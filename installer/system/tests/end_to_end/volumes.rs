@@ -46,8 +46,6 @@ pub(crate) fn data_outlasts_a_reboot_or_its_loss_is_named(lab: &mut Lab) {
     lab.give_marathon_a_role("db");
     let plain = json!({"id": "/plain", "cmd": "exec sleep 360003", "cpus": 0.1, "mem": 32, "instances": 2,
         "constraints": [["hostname", "UNIQUE"]]});
-    // Marathon can put volumes that it reserves together on one agent.
-    lab.launch_file(&store(1)).exit(0);
     lab.launch_file(&json!([store(2), plain])).exit(0);
     let born = lab.on("agent-1", BORN);
 
@@ -104,7 +102,17 @@ fn has_failing_app(run: &Run) -> bool {
 fn a_power_loss_keeps_the_agent_and_its_volume(lab: &Lab, born: &str) {
     let id = || lab.on("agent-1", "readlink /var/lib/mesos/meta/slaves/latest");
     let before = id();
-    lab.lose_power(Some("agent-1"));
+    lab.disconnect("agent-1");
+    assert!(lab.lab(&["power-off", "agent-1"]).status.success());
+    let listed = lab.apps("list", &["/store"]).exit(0);
+    assert_eq!(
+        [&app_line(&listed)["condition"], &app_line(&listed)["running"]],
+        [&json!("stuck"), &json!(1)]
+    );
+    let status = lab.run("status", &[]).exit(1);
+    assert_eq!(status.outcome("agent-1"), "unreachable");
+    status.assert_check("applications", "agent-1", &["/store (1 of 2, with a volume)", "has been away for"]);
+    assert!(lab.lab(&["up"]).status.success());
     Procedure::of("power-loss").finish(lab);
     lab.await_tasks(4);
     assert_eq!((id(), lab.on("agent-1", BORN)), (before, born.to_owned()));

@@ -25,7 +25,7 @@ class Master:
         # Agents report more often than required, so that a single lost message has no effect.
         self.interval, self.patience = min(2.0, ping / 3), ping * int(flags["max_slave_ping_timeouts"])
         self.leader, self.elected_time, self.recovered = None, None, False
-        self.lock, self.agents, self.schedulers = threading.RLock(), {}, {}
+        self.lock, self.agents, self.schedulers, self.closed = threading.RLock(), {}, {}, {}
         # By framework: its role and user, which like the real master this one never updates.
         self.registrations = {}
         self.credentials = read_json(flags["credentials"])["credentials"] if flags["credentials"] else []
@@ -116,11 +116,25 @@ class Master:
         self.agents = {other: agent for other, agent in self.agents.items() if agent["pid"] != told["pid"]}
         if not told.get("leaves"):
             self.agents[name] = told | {"id": name, "heard": time.monotonic()}
+            if told["pid"] not in self.closed:
+                self.closed[told["pid"]] = 0.0
+                threading.Thread(target=self.link, args=(told["pid"],), daemon=True, name="link").start()
         return {"id": name, "seconds": self.interval}
 
+    def link(self, pid: str) -> None:
+        """Stays connected to an agent, and records when its port was last closed. Never returns."""
+        while True:
+            try:
+                with socket.create_connection(tuple(pid.rpartition("@")[2].split(":")), 15) as connection:
+                    connection.recv(1)
+            except OSError as failure:
+                if isinstance(failure, ConnectionRefusedError):
+                    self.closed[pid] = time.monotonic()
+                time.sleep(0.5)
+
     def is_active(self, agent):
-        """Returns whether an agent has reported recently."""
-        return time.monotonic() - agent["heard"] < 3 * self.interval
+        """Like the real master, it notices an agent's exit, but not the loss of its power or network."""
+        return time.monotonic() - agent["heard"] < 3 * self.interval or agent["heard"] > self.closed[agent["pid"]]
 
     def state(self):
         """Returns the supported part of the real master's /state."""

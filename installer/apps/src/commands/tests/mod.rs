@@ -13,6 +13,7 @@ use self::model::Model;
 use super::*;
 use crate::Definitions;
 use crate::fake::{Fault, SITE, at_every_step};
+use crate::view::View;
 
 const ID: &str = "/shop/app";
 const DEPLOY: DeployOptions = DeployOptions { force: false, waits: true, timeout: Duration::from_secs(40) };
@@ -54,9 +55,16 @@ impl Model {
         self.command(|session| Ok(restart(session, &[ID.to_owned()].into(), options).remove(0)))
     }
 
+    fn view(&mut self) -> View {
+        let mut session = self.session().unwrap();
+        let mut view = session.view().unwrap();
+        session.probe_agents(&mut view);
+        view
+    }
+
     /// What `apps list` shows.
     fn condition(&mut self) -> String {
-        let view = self.session().unwrap().view().unwrap();
+        let view = self.view();
         let (condition, cause) = view.condition(&view.apps[0]);
         format!("{condition}: {}", cause.unwrap_or_default())
     }

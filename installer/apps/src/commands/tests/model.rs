@@ -45,6 +45,7 @@ pub(super) struct Model {
     /// The keys that another operator changes by force, and when.
     pub(super) other_change: Option<(Duration, Value)>,
     pub(super) tasks: BTreeMap<String, Task>,
+    pub(super) are_agents_off: bool,
     launched: usize,
     /// The old tasks that the deployment in progress has yet to kill.
     deployment: Option<Vec<String>>,
@@ -226,9 +227,11 @@ impl Model {
         match path {
             "/v2/info" => http(&json!({"version": "1.1.5"})),
             "/state" => {
-                let agents = ["agent-1", "agent-2"].map(|name| json!({"hostname": name, "active": true}));
+                let agents = ["agent-1", "agent-2"]
+                    .map(|name| json!({"hostname": name, "pid": "slave(1)@10.0.0.1:5051", "active": true}));
                 let tasks = Vec::from_iter(self.live().iter().map(|id| json!({"id": id})));
-                http(&json!({"elected_time": 1, "slaves": agents, "orphan_tasks": tasks}))
+                let flags = json!({"slave_ping_timeout": "15secs", "max_slave_ping_timeouts": "24"});
+                http(&json!({"elected_time": 1, "flags": flags, "slaves": agents, "orphan_tasks": tasks}))
             }
             _ if self.versions.is_empty() => status(404),
             "/v2/apps" => http(&json!({"apps": [self.app()]})),
@@ -302,6 +305,10 @@ impl Services for Model {
                 let files = Vec::from_iter(self.fake.records.keys().map(|(_, file)| file.as_str()));
                 Answer::Bytes(files.join("\n").into_bytes())
             }
+            Question::Connect { .. } if self.are_agents_off => {
+                Answer::Failed { status: 143, said: String::new() }
+            }
+            Question::Connect { .. } => Answer::Bytes(Vec::new()),
             _ => Answer::Nothing,
         }
     }

@@ -1,5 +1,7 @@
 use super::model::State;
 use super::*;
+use crate::api::AppState;
+use crate::health;
 use crate::recovery::Choice;
 
 const OLD: &str = "shop_app.001";
@@ -158,4 +160,20 @@ fn a_rollback_does_not_skip_a_version_that_others_have_deployed() {
     model.deploy(&database("bad"), false);
     let outcome = model.launch(&database("bad too"), FORCED_ROLLBACK);
     assert_outcome(&outcome, AppOutcome::Waiting, "no version that is known to have worked");
+}
+
+#[test]
+fn the_tasks_of_a_dead_agent_are_not_running_although_the_master_lists_them() {
+    let mut model = Model::running(&database("db"));
+    assert_eq!(model.condition(), "running: ");
+    model.are_agents_off = true;
+    let outlook = "away for 6 min 0 s, Marathon replaces its tasks, and its volumes with empty ones";
+    assert!(model.condition().starts_with("stuck") && model.condition().ends_with(outlook));
+
+    let view = model.view();
+    let state = AppState::from(&view.apps[0]);
+    assert_eq!((state.running, state.tasks[0].healthy), (0, None));
+    let [finding] = &health::unreachable_agents(&SITE.0, &view)[..] else { panic!("{view:?}") };
+    assert_eq!(finding.host.as_ref().unwrap().as_str(), "agent-1");
+    assert!(finding.seen.contains("/shop/app (1 of 1, with a volume)") && finding.seen.ends_with(outlook));
 }

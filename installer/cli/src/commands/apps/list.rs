@@ -21,6 +21,7 @@ pub(super) fn run(common: &Common, args: &ListArgs) -> Result<Exit, Failure> {
                 return Ok(vec![Outcome::not_found(id)]);
             }
         }
+        session.probe_agents(&mut view);
         match (common.json, &args.app) {
             (true, _) => show::list_as_json(&view, session.cluster),
             (false, None) => print!("{}", show_apps(&view)),
