@@ -1,4 +1,5 @@
 //! Renders the nftables table. Its rules refer to one address set for each role, so they do not grow with the cluster.
+//! The script `cluster-firewall/control` fills the sets and shortens their names; users' copies of it expect `role_NAME`.
 //!
 //! `accept` only ends this table's chain: firewalld, Felix and Docker still see the packet.
 
@@ -87,8 +88,7 @@ fn input(host: &ClusterHost, own: &[FilteredPort<'_>]) -> Vec<String> {
     let mut rules = hook("input");
     rules.push("iifname \"lo\" accept".to_owned());
     // Tasks leave the chain here, so a forged source address gains them nothing.
-    let interfaces = host.vars.get("firewall_task_interfaces").and_then(serde_json::Value::as_array);
-    rules.extend(interfaces.into_iter().flatten().map(|name| format!("iifname {name} goto local_tasks")));
+    rules.extend(task_interfaces(host).iter().map(|name| format!("iifname {name:?} goto local_tasks")));
     rules.extend(has_nat(host).then(|| format!("ip saddr {} accept", host.address)));
     for port in own {
         let networks = (!port.networks.is_empty()).then(|| format!("{{ {} }}", commas(&port.networks)));
@@ -97,6 +97,18 @@ fn input(host: &ClusterHost, own: &[FilteredPort<'_>]) -> Vec<String> {
         rules.push(rejection(port));
     }
     rules
+}
+
+/// The inventory can only add interfaces: without Calico's, no executor with its own address could reach its agent.
+fn task_interfaces(host: &ClusterHost) -> Vec<&str> {
+    let listed = host.vars.get("firewall_task_interfaces").and_then(serde_json::Value::as_array);
+    let mut names: Vec<&str> = listed.into_iter().flatten().filter_map(|name| name.as_str()).collect();
+    for name in ["cali*", "docker*"] {
+        if !names.contains(&name) {
+            names.push(name);
+        }
+    }
+    names
 }
 
 fn rejection(port: &FilteredPort<'_>) -> String {

@@ -74,3 +74,10 @@ fn invalid_clients_and_a_filtered_ssh_port_are_rejected() {
         assert!(diagnostics.to_string().contains(error), "{line}: {diagnostics}");
     }
 }
+
+#[test]
+fn listed_task_interfaces_add_to_the_defaults() {
+    let hosts = hosts(1, "vars.firewall_task_interfaces = ['br-*', 'docker*']");
+    let rules = file(&hosts[1], RULES_FILE).content.lines().filter(|rule| rule.ends_with("goto local_tasks"));
+    assert_eq!(Vec::from_iter(rules.filter_map(|rule| rule.split('"').nth(1))), ["br-*", "docker*", "cali*"]);
+}

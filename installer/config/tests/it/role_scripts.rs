@@ -6,6 +6,7 @@ mod boot;
 mod dead_members;
 mod distributions;
 mod election;
+mod firewall;
 mod firewalld;
 mod forwarding;
 mod journal;

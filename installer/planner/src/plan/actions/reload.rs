@@ -37,7 +37,10 @@ impl ActionKind for Reload {
     fn remote(&self, _run: &str) -> Remote<'_> {
         let unit = &self.unit;
         let command = Command::script(SCRIPT, [STATE_DIR, unit.as_str()]);
-        Remote::Run(Invocation::new(format!("reload {unit}"), command))
+        Remote::Run(Invocation {
+            starts: Some(unit.clone()),
+            ..Invocation::new(format!("reload {unit}"), command)
+        })
     }
 
     fn manual_step(&self, _host: &HostName) -> ManualStep {
