@@ -34,3 +34,28 @@ fn whatever_ends_the_chain_for_all_packets_is_found_in_either_back_end() {
         assert_eq!(place.says(&script), expected, "{back_end}: {saved}");
     }
 }
+
+#[test]
+#[ignore = "needs root and nft"]
+fn an_nftables_chain_that_drops_is_opened_by_the_printed_command() {
+    let place = Place::new();
+    fs_err::write(place.path("fact"), fact(&host("a1", "", |_| ()), "calico_forwarding")).unwrap();
+    let state_after = |rules: &str, command: &str| {
+        let table = format!(
+            "table inet site {{ chain passing {{ type filter hook forward priority 0; {rules}; }}; }}"
+        );
+        place.program(
+            "trial",
+            &format!("nft '{table}' && {command} && bash {}", place.path("fact").display()),
+        );
+        place.says("unshare --net trial")
+    };
+    for rules in ["policy drop", "drop", "ct state established,related accept; counter reject"] {
+        let obstacle = state_after(rules, "true");
+        assert!(obstacle.contains("chain inet site passing"), "{rules}: {obstacle}");
+        assert_eq!(state_after(rules, obstacle.split('`').nth(1).unwrap()), "open", "{rules}");
+    }
+    for rules in ["ip saddr 198.51.100.1 drop", "ip saddr 192.0.0.0/8 accept; drop"] {
+        assert_eq!(state_after(rules, "true"), "open", "{rules}");
+    }
+}
