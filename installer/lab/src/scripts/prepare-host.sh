@@ -10,6 +10,8 @@ printf '%s\n' "$name" > /etc/hostname
 printf '127.0.0.1 localhost\n%s %s\n' "$address" "$name" > /etc/hosts
 : > /etc/resolv.conf
 printf '%s\n' "$id" > /etc/machine-id
+# As on Enterprise Linux.
+echo 'net.ipv4.conf.all.rp_filter = 1' > /usr/lib/sysctl.d/50-lab.conf
 for home in /root /home/operator /home/deploy; do
     printf '%s\n' "$key" > "$home/.ssh/authorized_keys"
     chown --reference="$home" "$home/.ssh/authorized_keys"
