@@ -21,7 +21,7 @@ SLAVE = """appc_simple_discovery_uri_prefix appc_store_dir attributes authentica
     container_logger containerizer_path containerizers=mesos credential default_container_image default_container_info
     default_role disk_watch_interval docker=docker docker_kill_orphans? docker_mesos_image docker_registry
     docker_remove_delay docker_socket docker_stop_timeout=0ns docker_store_dir enforce_container_disk_quota?
-    executor_environment_variables executor_registration_timeout executor_shutdown_grace_period fetcher_cache_dir
+    executor_environment_variables executor_registration_timeout=1mins executor_shutdown_grace_period fetcher_cache_dir
     fetcher_cache_size frameworks_home gc_delay=1weeks gc_disk_headroom hadoop_home image_providers image_provisioner_backend
     isolation=posix/cpu,posix/mem launcher launcher_dir master oversubscribed_resources_interval perf_duration
     perf_events perf_interval qos_controller qos_correction_interval_min recover recovery_timeout

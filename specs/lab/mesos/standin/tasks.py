@@ -241,11 +241,21 @@ class Tasks(dict):
                 # systemd raises it, and a new namespace of the real agent has it down.
                 run("nsenter", f"--net=/proc/{pid}/ns/net", "ip", "link", "set", "lo", "down")
                 self.network.isolate(*task.network, pid, task.record["addresses"])
+                self.register(task, pid)
             with open(f"{task.folder}/go", "w", encoding="utf-8"):
                 pass
         except Exception as failure:  # An invalid definition must fail its own task only, not the agent.
             task.note("TASK_FAILED", f"Failed to launch container: {failure}")
         task.launching = False
+
+    def register(self, task: Task, pid: int) -> None:
+        """Connects from the task's network to the agent, as an executor must before it gets its task."""
+        deadline = time.monotonic() + self.flags.seconds("executor_registration_timeout")
+        connect = ("timeout", "1", "bash", "-c", ": </dev/tcp/{}/{}".format(*self.identity.address))
+        while run("nsenter", f"--net=/proc/{pid}/ns/net", *connect).returncode != 0:
+            if task.killing or time.monotonic() > deadline:
+                raise Failure("Executor terminated before it registered")
+            time.sleep(0.1)
 
     def unit_line(self, task):
         """Returns the `systemd-run` command for a task."""
