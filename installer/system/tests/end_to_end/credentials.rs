@@ -1,9 +1,10 @@
 //! Credentials in a running cluster: tasks continue, clients without credentials are refused, every secret can be
-//! replaced, and no other user can read one.
+//! replaced, and no other user can read one. The hosts are hardened.
 
 use config::roles::{Catalogue, VarKind};
 use data::Data;
 
+use crate::hardening;
 use crate::harness::{Lab, text};
 
 #[test]
@@ -12,7 +13,8 @@ fn callers_without_credentials_are_refused() {
     // The test begins with switching them on in a running cluster.
     lab.unset("access", "secrets");
     lab.install_zookeeper_client("master-1");
-    lab.apply().exit(0);
+    lab.harden(&["master-1", "agent-1"]);
+    hardening::apply_fails_until_tasks_can_start(&lab);
     let tasks = lab.launch_workload();
     assert_eq!(asked(&lab), ["405", "200", "written"], "without credentials everyone may do everything");
 
@@ -39,6 +41,7 @@ fn callers_without_credentials_are_refused() {
     assert_eq!(lab.tasks(), tasks, "the tasks went on");
     lab.apps("remove", &["address-mesos", "address-docker"]).exit(0);
     lab.await_tasks(0);
+    hardening::a_reboot_stays_within_the_ssh_limit(&lab);
     lab.on("agent-1", "rm /etc/mesos-slave/credential && systemctl restart mesos-slave");
     lab.apply().exit(0).assert_check("credentials", "agent-1", &["without a credential"]);
 

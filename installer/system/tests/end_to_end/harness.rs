@@ -38,6 +38,8 @@ pub(crate) struct Lab {
     addresses: BTreeMap<String, String>,
     /// The inventory of the test, which [`Lab::write`] puts in place.
     pub(crate) inventory: toml::Table,
+    /// The hosts that limit the rate of SSH connections.
+    pub(crate) limiting_ssh: Vec<&'static str>,
 }
 
 /// The roles of an agent in `init`'s inventory.
@@ -76,8 +78,13 @@ impl Lab {
     pub(crate) fn up(name: &str, masters: usize, agents: usize) -> Self {
         let dist = packages();
         let root = shared().join(name);
-        let lab =
-            Self { root, subnet: Subnet::claim(), addresses: BTreeMap::new(), inventory: toml::Table::new() };
+        let lab = Self {
+            root,
+            subnet: Subnet::claim(),
+            addresses: BTreeMap::new(),
+            inventory: toml::Table::new(),
+            limiting_ssh: Vec::new(),
+        };
         // Removes what a killed test left.
         lab.lab(&["down"]);
         let _ = fs_err::remove_dir_all(&lab.root);
@@ -252,6 +259,7 @@ impl Lab {
 
     /// A command of the tool on the inventory, with `--json`.
     pub(crate) fn command(&self, command: &str, arguments: &[&str]) -> Command {
+        self.reset_ssh_limits();
         let mut tool = Command::new(TOOL);
         tool.args([command, self.file().as_str(), "--json"]).args(arguments).stdin(Stdio::null());
         tool
@@ -264,6 +272,7 @@ impl Lab {
 
     /// Runs `apps VERB` for applications.
     pub(crate) fn apps(&self, verb: &str, apps: &[&str]) -> Run {
+        self.reset_ssh_limits();
         let mut tool = Command::new(TOOL);
         tool.args(["apps", verb, self.file().as_str(), "--json"]).args(apps).stdin(Stdio::null());
         Run::of(tool)

@@ -32,6 +32,7 @@ mod foreign;
 mod from_git;
 mod guides;
 mod hardened;
+mod hardening;
 mod harness;
 mod hostile;
 mod interruption;
