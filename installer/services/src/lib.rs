@@ -4,4 +4,5 @@
 //! cluster. The crate is pure: `deploy` runs its queries on the hosts.
 
 pub mod components;
+pub mod task_path;
 pub mod verify;

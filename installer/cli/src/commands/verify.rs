@@ -30,8 +30,8 @@ pub struct Args {
     /// Also write the results to this file as JUnit XML, for CI systems.
     #[arg(long, value_name = "FILE")]
     junit: Option<camino::Utf8PathBuf>,
-    /// Also launch test tasks in each containerizer on two agents, and check their connectivity and DNS names. The
-    /// tasks are always removed afterwards.
+    /// Also connect to each agent from a Calico endpoint, launch test tasks in each containerizer on two agents, and
+    /// check their connectivity and DNS names. The tasks are always removed afterwards.
     #[arg(long)]
     tasks: bool,
     /// Also launch test tasks in the declared netgroups and networks on two agents, and check their connectivity
@@ -73,6 +73,9 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     show(run.verify(&mission)?);
     if is_brief && (args.tasks || args.policy) {
         eprintln!("launching test tasks and checking their connectivity");
+    }
+    if args.tasks {
+        show(run.verify_task_paths()?);
     }
     let reachable = run.hosts.iter().filter(|host| host.connection.is_ok());
     let hosts = reachable.map(|host| &host.resolved.name).collect();

@@ -63,6 +63,8 @@ pub struct Machine {
     pub asked: Vec<Question>,
     /// The shell commands that `Host::test` accepts on this host, each with the result that it returns.
     pub conditions: BTreeMap<String, bool>,
+    /// The output of each command that `Host::execute` accepts on this host, by its description.
+    pub outputs: BTreeMap<String, String>,
     /// The number of sessions that have been opened with this host.
     pub connections: usize,
     /// How many times facts were gathered.
@@ -209,6 +211,10 @@ impl Host for MemorySession<'_> {
     fn test(&mut self, condition: &str) -> Result<bool, HostError> {
         let answer = held(self.machine).conditions.get(condition).copied();
         answer.ok_or_else(|| HostError::Stopped("exited with status 127".into()))
+    }
+
+    fn execute(&mut self, what: &str, _command: &transport::Command) -> Result<Vec<u8>, HostError> {
+        held(self.machine).outputs.get(what).cloned().map(String::into_bytes).ok_or(HostError::Internal)
     }
 
     fn perform(

@@ -129,7 +129,6 @@ pub trait Host: Send {
     }
 
     /// Runs a command that must succeed, and returns its output. The command is repeated if the connection is lost.
-    /// In-memory hosts do not support this method.
     ///
     /// # Errors
     /// The connection or the command failed; `what` describes the command.

@@ -63,6 +63,8 @@ pub struct Switches {
     /// Whether a package may be missing on the operator's machine, provided that it has already been uploaded to the
     /// host that needs it.
     pub takes_uploaded: bool,
+    /// Whether the run tests the network of tasks on new agents, and on those whose firewall it changes.
+    pub tests_task_paths: bool,
 }
 
 impl Default for Switches {
@@ -76,6 +78,7 @@ impl Default for Switches {
             ends_tasks: false,
             can_be_strict: false,
             takes_uploaded: false,
+            tests_task_paths: false,
         }
     }
 }

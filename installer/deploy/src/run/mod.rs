@@ -17,6 +17,7 @@ mod locks;
 mod mission;
 mod order;
 mod policy;
+mod task_path;
 mod unfinished;
 mod unknown;
 mod verify;
@@ -175,6 +176,7 @@ impl<'a> Run<'a> {
                 }
                 self.execute(mission)?;
                 self.remove_own_records()?;
+                self.test_new_task_paths(mission, operator)?;
                 self.confirm(mission)?;
                 self.await_resident_tasks()?;
                 self.report_missed_mirrors(operator);

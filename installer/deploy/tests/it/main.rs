@@ -31,5 +31,6 @@ mod simulator;
 mod strict;
 mod system;
 mod taking_back;
+mod task_path;
 mod unfinished;
 mod unknown;

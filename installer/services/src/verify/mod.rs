@@ -12,7 +12,7 @@ mod sessions;
 
 use std::time::Duration;
 
-use crate::components;
+use crate::{components, task_path};
 use apps::health;
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
@@ -41,7 +41,7 @@ pub fn all(roles: &Catalogue) -> Vec<(&str, &str)> {
     let of_components = components::ALL.iter().flat_map(|component| component.proofs());
     let fixed = OF_HOSTS
         .iter()
-        .chain([&firewall::CHECK])
+        .chain([&firewall::CHECK, &task_path::CHECK])
         .chain(of_components)
         .chain(health::CHECKS)
         .chain(apps::tasks::CHECKS);
