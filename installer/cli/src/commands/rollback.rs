@@ -6,6 +6,7 @@ use super::{Common, Exit, Failure};
 use crate::line::{Answer, Summary};
 use crate::report::{Format, eprintln, json_line, print, println, show_earlier_runs, show_summary};
 use crate::support::change::{Change, change};
+use crate::support::checks::CheckArgs;
 use crate::support::drain::DrainArgs;
 use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
@@ -32,6 +33,8 @@ pub struct Args {
     #[arg(short, long)]
     yes: bool,
     #[command(flatten)]
+    checks: CheckArgs,
+    #[command(flatten)]
     volumes: VolumeArgs,
     #[command(flatten)]
     drain: DrainArgs,
@@ -40,15 +43,12 @@ pub struct Args {
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let mut prepared = Prepared::load_for_inspection(common, &args.hosts)?;
     args.drain.apply_to(&mut prepared);
+    let mut skip = args.checks.skipped(&prepared.cluster.roles)?;
+    skip.extend(args.volumes.skipped());
     if args.list {
         return list(common, &prepared);
     }
-    let how = Change {
-        command: "rollback",
-        yes: args.yes,
-        skip: args.volumes.skipped().into_iter().collect(),
-        ..Change::default()
-    };
+    let how = Change { command: "rollback", yes: args.yes, skip, ..Change::default() };
     change(common, &prepared, &how, |run| mission(&prepared, run, args.to.as_deref()))
 }
 

@@ -144,7 +144,7 @@ fn conclude(
         answers: None,
     };
     let input = Input { cluster, hosts: vec![subject], missing: Vec::new() };
-    let findings = checks::run(&input, &BTreeSet::new());
+    let findings = checks::run(&input, checks::Command::Apply, &BTreeSet::new());
     screen(&show_findings(&findings, &|_| None));
     plan.iter().for_each(|plan| drop(screen(&show_plan(&[plan], &|_| None))));
 }

@@ -189,7 +189,7 @@ pub struct LastingFile {
     #[schemars(extend("examples" = ["TLS"]))]
     pub means: String,
     /// A regular expression whose first group captures the value that must not change. If this is set, the file itself
-    /// may be added or removed.
+    /// may be added. It may also be removed, unless the expression matches an empty file.
     pub value: Option<Pattern>,
     /// Whether the file exists only when the service has more than one member. A single running member may then get the
     /// file when its first peers are added.

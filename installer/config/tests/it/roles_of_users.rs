@@ -482,7 +482,7 @@ fn what_a_role_takes_for_granted_and_proves_needs_no_rust() {
             answers: None,
         };
         let input = checks::Input { cluster: &cluster, hosts: vec![subject], missing: Vec::new() };
-        let findings = checks::run(&input, &BTreeSet::new());
+        let findings = checks::run(&input, checks::Command::Apply, &BTreeSet::new());
         let of_check = findings.into_iter().filter(|finding| finding.name == "web-version" && !finding.ok);
         of_check.map(|finding| finding.seen).collect()
     };

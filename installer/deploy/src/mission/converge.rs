@@ -5,6 +5,7 @@ use std::sync::Arc;
 use facts::Facts;
 use facts::finding::Finding;
 use model::HostName;
+use planner::checks::Command;
 use repository::{PackageSet, Repository, RepositoryError};
 
 use crate::run::{Members, Mission, Run, RunError, Switches};
@@ -39,9 +40,9 @@ impl Mission for Converge<'_> {
 
     fn check(&self, run: &mut Run<'_>) -> Result<Vec<Finding>, RunError> {
         run.await_elections(self)?;
-        let mut problems = run.problems(&[])?;
+        let mut problems = run.problems(Command::Apply, &[])?;
         if problems.iter().any(|problem| problem.name == "membership") && run.await_members(self)? {
-            problems = run.problems(&[])?;
+            problems = run.problems(Command::Apply, &[])?;
         }
         run.compare_policy(&mut problems)?;
         problems.extend(run.later_plans()?);

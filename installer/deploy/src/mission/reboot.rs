@@ -10,7 +10,7 @@ use facts::finding::{Finding, Level};
 use facts::{Facts, leaders};
 use model::HostName;
 use model::diagnostic::Explain as _;
-use planner::checks;
+use planner::checks::{self, Command};
 use planner::plan::reboot::{self, RebootOptions};
 use planner::plan::{HostPlan, PlanError};
 use planner::rollout::{self, Graph, PlannedHost};
@@ -114,6 +114,7 @@ impl Mission for Reboot<'_> {
         if findings.iter().any(Finding::fails) && run.await_running_members(self)? {
             findings = checks::before_reboots(&run.input(), own_boot);
         }
+        findings.extend(run.problems_in_facts(Command::Reboot));
         Ok(findings)
     }
 }

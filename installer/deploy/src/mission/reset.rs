@@ -11,6 +11,7 @@ use facts::finding::{Finding, Level};
 use facts::{Facts, MountState};
 use model::diagnostic::commas;
 use model::{HostName, HostPath};
+use planner::checks::Command;
 use planner::plan::{self, Action, HostPlan, PlanError};
 use planner::rollout::{self, Graph, PlannedHost};
 use repository::{PackageSet, RepositoryError};
@@ -128,7 +129,7 @@ impl Mission for Reset {
     fn check(&self, run: &mut Run<'_>) -> Result<Vec<Finding>, RunError> {
         run.refuse_foreign_hosts()?;
         let findings = run.on_all(|host| [self.kept_data(host), volumes(host)])?;
-        Ok(findings.into_iter().flatten().flatten().collect())
+        Ok(findings.into_iter().flatten().flatten().chain(run.problems_in_facts(Command::Reset)).collect())
     }
 
     fn order(&self, hosts: &[PlannedHost<'_>], _rollout: Rollout) -> Graph {

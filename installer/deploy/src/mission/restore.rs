@@ -11,6 +11,7 @@ use config::resolve::ClusterHost;
 use facts::finding::Finding;
 use facts::{Answer, Facts, Question};
 use model::HostName;
+use planner::checks::Command;
 use planner::plan::{HostPlan, PlanError};
 use planner::restore::Restoration;
 use planner::rollout::{Graph, PlannedHost};
@@ -152,7 +153,8 @@ impl Mission for Restore<'_> {
                 restoration.ignore_failed_facts(host.resolved, &mut connected.facts);
             }
         }
-        findings.extend(run.problems(&restoration.checks_to_skip().collect::<Vec<_>>())?);
+        let needless: Vec<&str> = restoration.checks_of_replaced_members().collect();
+        findings.extend(run.problems(Command::Restore, &needless)?);
         findings.extend(self.absent_hosts(run));
         if !findings.iter().any(Finding::fails) {
             findings.extend(restoration.consequences());

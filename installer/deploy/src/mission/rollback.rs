@@ -18,7 +18,7 @@ use facts::finding::Finding;
 use facts::history::{EarlierState, RecordError, as_of};
 use model::diagnostic::{Explain, Explanation};
 use model::{Digest, HostName, RunName};
-use planner::checks;
+use planner::checks::Command;
 use planner::plan::{self, Action, HostPlan, PlanError};
 use repository::{BuiltPackage, Manifest, PackageSet, Repository, RepositoryError};
 use schemars::JsonSchema;
@@ -247,14 +247,8 @@ impl Mission for Rollback {
         self.origins.get(host)
     }
 
-    /// Runs only the checks for changes that a rollback cannot make. A rollback cannot change the members of an
-    /// ensemble. It also cannot change files that must stay the same while those members run.
     fn check(&self, run: &mut Run<'_>) -> Result<Vec<Finding>, RunError> {
         run.refuse_foreign_hosts()?;
-        let mut input = run.input();
-        let mut problems = checks::other_members(&input);
-        input.hosts.retain(|subject| subject.plan.is_ok_and(|plan| plan.changes() > 0));
-        problems.extend(checks::run_lasting(&input));
-        if problems.is_empty() { Ok(problems) } else { Err(RunError::Checks(problems)) }
+        Ok(run.problems_in_facts(Command::Rollback))
     }
 }

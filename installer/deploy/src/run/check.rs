@@ -10,7 +10,7 @@ use super::{CannotPlan, HostRun, Mission, Operator, Run, RunError};
 use crate::event::{Event, Outcome, Phase};
 use facts::finding::{Finding, Level};
 use facts::{FactsQuery, NewPackage, Question, problems};
-use planner::checks::{self, Input, Subject, Surroundings, frameworks};
+use planner::checks::{self, Command, Input, Subject, Surroundings, frameworks};
 use planner::plan::{HostPlan, PlanError};
 use repository::{PackageSet, VerifiedPackages};
 
@@ -30,26 +30,31 @@ impl Run<'_> {
     /// # Errors
     /// A package differs from what was built, or no threads are available.
     pub fn findings(&mut self, ask: Ask) -> Result<Vec<Finding>, RunError> {
-        self.findings_without(ask, &[])
+        self.findings_without(Command::Apply, ask, &[])
     }
 
-    /// Runs all checks except those in `needless`, and returns the problems and warnings. Only hosts with pending
-    /// changes are queried.
-    pub(crate) fn problems(&mut self, needless: &[&str]) -> Result<Vec<Finding>, RunError> {
-        let mut findings = self.findings_without(Ask::Changing, needless)?;
+    /// Runs the checks of `command` except those in `needless`, and returns the problems and warnings. Only hosts with
+    /// pending changes are queried.
+    pub(crate) fn problems(&mut self, command: Command, needless: &[&str]) -> Result<Vec<Finding>, RunError> {
+        let mut findings = self.findings_without(command, Ask::Changing, needless)?;
         findings.retain(|finding| !finding.ok);
         Ok(findings)
     }
 
-    fn findings_without(&mut self, ask: Ask, needless: &[&str]) -> Result<Vec<Finding>, RunError> {
+    fn findings_without(
+        &mut self,
+        command: Command,
+        ask: Ask,
+        needless: &[&str],
+    ) -> Result<Vec<Finding>, RunError> {
         let skip: BTreeSet<&str> =
             self.options.skip.iter().copied().chain(needless.iter().copied()).collect();
         self.hosts.iter_mut().for_each(|host| host.answers = None);
         self.look_up_listeners()?;
-        if checks::asks(&skip) {
+        if checks::asks(command, &skip) {
             self.ask(ask)?;
         }
-        Ok(checks::run(&self.input(), &skip).into_iter().chain(self.unknown()).collect())
+        Ok(checks::run(&self.input(), command, &skip).into_iter().chain(self.unknown()).collect())
     }
 
     /// Whether the operator has asked to skip the check named `check`.
@@ -63,22 +68,25 @@ impl Run<'_> {
         self.options.adopt
     }
 
-    /// Runs the checks of the cluster's current state, which do not depend on any planned change, and returns their
-    /// results.
-    pub fn standing(&self) -> Vec<Finding> {
-        checks::run_standing(&self.input()).into_iter().chain(self.unknown()).collect()
+    /// Runs the checks of a command that needs no further queries, and returns the problems and warnings.
+    pub(crate) fn problems_in_facts(&self, command: Command) -> Vec<Finding> {
+        let mut findings = checks::run(&self.input(), command, &self.options.skip);
+        findings.retain(|finding| !finding.ok);
+        findings
     }
 
-    /// Runs the command's own checks and the checks that all commands share, and shows the results. Refuses to continue
-    /// if the checks fail.
+    /// The problems that `status` reports about the cluster's current state.
+    pub fn standing(&self) -> Vec<Finding> {
+        self.problems_in_facts(Command::Status).into_iter().chain(self.unknown()).collect()
+    }
+
+    /// Runs the command's checks, and shows the results. Refuses to continue if the checks fail.
     pub(super) fn check(&mut self, mission: &dyn Mission, operator: &impl Operator) -> Result<(), RunError> {
         self.report_orphans(operator);
         if self.options.cancel.is_cancelled() {
             return Ok(());
         }
-        let mut findings = mission.check(self)?;
-        let has_update = self.skips("update") || findings.iter().any(|finding| finding.name == "update");
-        findings.extend(checks::run_always(&self.input(), !has_update));
+        let findings = mission.check(self)?;
         match mission.switches().leaves_hosts_out {
             true => self.leave_out(findings, operator)?,
             false => self.all_or_nothing(findings, operator)?,

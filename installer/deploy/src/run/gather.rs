@@ -129,8 +129,17 @@ impl Run<'_> {
         let histories = self.on_all(|host| {
             let records = host.connected(|connected| connected.host.history())?;
             let read = records.iter().filter_map(|record| record.read(&host.inventory, &units, cluster));
-            let begun = host.facts()?.receipt.as_ref().and_then(RunRecord::unfinished);
-            Some((host.name().clone(), read.chain(begun).collect()))
+            let mut read: Vec<RunRecord> = read.collect();
+            if let Some(receipt) = &host.facts()?.receipt {
+                // The `mounts` check needs the data directories, except those that no run has applied.
+                let data =
+                    host.inventory.data.iter().filter(|directory| receipt.data.contains_key(*directory));
+                for state in read.iter_mut().filter_map(|record| record.state.as_mut().ok()) {
+                    state.desired.data = data.clone().cloned().collect();
+                }
+                read.extend(RunRecord::unfinished(receipt));
+            }
+            Some((host.name().clone(), read))
         });
         Ok(histories?.into_iter().flatten().collect())
     }

@@ -14,6 +14,7 @@ use config::desired::{DesiredHost, ManagedUnit};
 use config::resolve::{Cluster, ClusterHost};
 use facts::finding::Finding;
 use facts::{FactsQuery, Question, problems};
+use planner::checks::Command;
 use planner::plan::{Action, AwaitHealthy, HostPlan, Payload, Step};
 use services::verify::{self, Asked, Proof};
 
@@ -74,8 +75,8 @@ impl Run<'_> {
             let may_wait = findings.iter().all(|finding| finding.ok) && !self.options.cancel.is_cancelled();
             let Some((check, _)) = settling.iter().find(|(_, within)| may_wait && begun.elapsed() < *within)
             else {
-                findings.extend(found.into_iter().chain(self.standing()).chain(self.unfinished_for_verify()));
-                findings.extend(planner::checks::run_exposure(&self.input()));
+                findings.extend(found.into_iter().chain(self.problems_in_facts(Command::Verify)));
+                findings.extend(self.unknown().chain(self.unfinished_for_verify()));
                 // Report a failure only once the check has failed twice in a row, because the first failure may be just
                 // a slow response.
                 let failed = findings.iter().filter(|it| it.fails() && it.name != "reachable");

@@ -163,12 +163,15 @@ impl Bench {
         self.answers.insert(host.to_owned(), asked);
     }
 
+    /// The problems that the checks of `command` find.
+    fn problems(&self, command: checks::Command) -> Vec<facts::finding::Finding> {
+        let findings = checks::run(&self.input(&self.plans()), command, &self.skip);
+        findings.into_iter().filter(|finding| !finding.ok).collect()
+    }
+
     /// All findings, one a line.
     fn findings(&self) -> String {
-        let plans = self.plans();
-        let input = self.input(&plans);
-        let findings = checks::run(&input, &self.skip);
-        let lines = findings.iter().filter(|finding| !finding.ok).map(|finding| {
+        let lines = self.problems(checks::Command::Apply).into_iter().map(|finding| {
             let level = match finding.level {
                 Level::Failed => "fail",
                 Level::Excluded => "exclude",

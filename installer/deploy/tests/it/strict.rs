@@ -64,9 +64,13 @@ fn a_replaced_secret_returns_only_with_consent() {
     assert_eq!(apply_secret(&mut bench, &packages, "leaked").unwrap_err(), OLD);
     assert!(bench.states() == before);
 
-    // A rollback does not make the newest secret an old one.
     let newest = with_secret(&mut bench, "third");
+    assert_eq!(outcome(bench.try_rollback(&newest, None, None), "old-secrets").unwrap_err(), OLD);
+    assert!(bench.states() == before);
+    bench.skip.insert("old-secrets");
     assert!(!bench.rollback(&newest, None).is_empty());
+    bench.skip.remove("old-secrets");
+    // A rollback does not make the newest secret an old one.
     assert_eq!(apply_secret(&mut bench, &packages, "third").unwrap(), "");
 
     bench.cluster.rollout.strict = false;

@@ -372,7 +372,7 @@ fn a_rollback_does_not_take_tls_from_running_members() {
         host.files.insert("/etc/zookeeper/tls/ca.pem".parse().unwrap(), file);
     }
     assert!(bench.apply(&desired, &set).all_well());
-    let Err(RunError::Checks(findings)) = bench.try_rollback(&desired, None, None) else { panic!() };
+    let Err(RunError::Whole(findings)) = bench.try_rollback(&desired, None, None) else { panic!() };
     let seen = &findings[0].seen;
     assert!(
         seen.contains("is running with TLS between its members, and the run would restart it without TLS"),
@@ -403,7 +403,7 @@ fn a_rollback_is_refused_while_other_members_run() {
         let said = "member follower 1@10.0.0.1 2@10.0.0.2 3@10.0.0.3 4@10.0.0.4 5@10.0.0.5";
         host.values.insert("zookeeper_member".parse().unwrap(), said.to_owned());
     }
-    let Err(RunError::Checks(findings)) = bench.try_rollback(&three(&[]), None, None) else { panic!() };
+    let Err(RunError::Whole(findings)) = bench.try_rollback(&three(&[]), None, None) else { panic!() };
     assert_eq!(findings[0].seen, "the current zookeeper members differ from the inventory");
 }
 

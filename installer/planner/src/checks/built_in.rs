@@ -1,9 +1,10 @@
 //! The table of the built-in checks, which apply to every host regardless of its roles.
 
+use super::Command::{self, Apply, Reboot, Reset, Restore, Rollback, Status, Verify};
 use super::{
-    Check, Input, Problem, clock, downgrade, firewall, flags, frameworks, host, identity, images, left_out,
-    membership, mounts, other_clusters, peers, policy, ports, remaining, restore, secrets, security, tls,
-    transaction, unit_files, update,
+    Check, Input, Problem, clock, data_space, downgrade, firewall, flags, frameworks, host, identity, images,
+    left_out, membership, mounts, moved_data, other_clusters, peers, policy, ports, remaining, restore,
+    secrets, security, tls, transaction, unit_files, update,
 };
 use facts::finding::{Finding, Level};
 
@@ -15,6 +16,15 @@ pub(super) struct BuiltIn {
     pub(super) why: &'static str,
     pub(super) remedy: &'static str,
     pub(super) level: Level,
+    /// The commands that run the whole check.
+    pub(super) commands: &'static [Command],
+    pub(super) judge: Judge,
+}
+
+/// A part of a built-in check that has its own list of commands.
+pub(super) struct Part {
+    pub(super) check: &'static str,
+    pub(super) commands: &'static [Command],
     pub(super) judge: Judge,
 }
 
@@ -25,7 +35,9 @@ pub(super) enum Judge {
     Answers(fn(&Input<'_>) -> Vec<Problem>),
     /// The check has no code of its own, and only evaluates the `[[requires]]` entries in role files.
     Requirements,
-    /// The engine runs the check after the others, for `reboot` and `rollback` too.
+    /// Like `Facts`, but `--skip-check` does not apply, because the run could not succeed.
+    Mandatory(fn(&Input<'_>) -> Vec<Problem>),
+    /// The engine runs the check, which needs queries of its own or a backup.
     Engine,
     /// The check uses the findings of all checks that ran before it.
     Findings(fn(&Input<'_>, &[Finding]) -> Vec<Problem>),
@@ -45,6 +57,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         remedy: "correct the address in the inventory, or take over the host with `--adopt`; give each \
              cluster its own secrets file (`secrets`) and TLS directory (`dir`)",
         level: Level::Failed,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(|input| {
             [host::ownership(input), other_clusters::files(input)].into_iter().flatten().collect()
         }),
@@ -58,6 +71,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
              between versions must not silently disable a security feature",
         remedy: "upgrade the tool; or read its CHANGELOG.md and set the variable that the check reports",
         level: Level::Failed,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(update::update),
     },
     BuiltIn {
@@ -67,6 +81,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "services are systemd units, and masked units cannot start",
         remedy: "use another host, or unmask the unit",
         level: Level::Excluded,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(host::systemd),
     },
     BuiltIn {
@@ -77,6 +92,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "the service would run another program, or with other settings and data",
         remedy: "stop and disable the old service, and move its unit file away",
         level: Level::Excluded,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(unit_files::foreign),
     },
     BuiltIn {
@@ -88,6 +104,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
              installed packages appear to be missing",
         remedy: "install dnf and rpm, run `rpm --rebuilddb`, or sign with a plain RSA key",
         level: Level::Excluded,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(host::package_manager),
     },
     BuiltIn {
@@ -98,6 +115,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "the tool cannot replace a directory, or a file that is immutable, read-only or a mount point",
         remedy: "move the existing directory, or make the path writable",
         level: Level::Excluded,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(host::paths),
     },
     BuiltIn {
@@ -110,6 +128,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
              disk underneath it",
         remedy: "mount the file system",
         level: Level::Failed,
+        commands: &[Apply, Restore, Rollback, Verify, Status],
         judge: Judge::Facts(mounts::missing),
     },
     BuiltIn {
@@ -120,6 +139,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "a package installation that runs out of disk space leaves packages partly installed",
         remedy: "free some space, or enlarge the file system",
         level: Level::Excluded,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(host::disk_space),
     },
     BuiltIn {
@@ -130,6 +150,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "the kernel kills processes when memory runs out",
         remedy: "use a larger host, or offer less memory",
         level: Level::Excluded,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(host::memory),
     },
     BuiltIn {
@@ -139,6 +160,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "without these modules, services start but their network traffic is lost",
         remedy: "install the package that contains the kernel modules",
         level: Level::Excluded,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(host::kernel_modules),
     },
     BuiltIn {
@@ -149,6 +171,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
              other's registrations",
         remedy: "set the name with `hostnamectl set-hostname NAME`",
         level: Level::Excluded,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(identity::hostname),
     },
     BuiltIn {
@@ -160,6 +183,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
              only on a router or in the cloud",
         remedy: "set `address` to the interface's address, and `ssh = { address = … }` to the NAT address",
         level: Level::Excluded,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(identity::address),
     },
     BuiltIn {
@@ -170,6 +194,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "hosts with the same ID get their DHCP leases and logs mixed up",
         remedy: "generate a new ID with `systemd-machine-id-setup` on all but one of the hosts, and reboot them",
         level: Level::Excluded,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(identity::machine_id),
     },
     BuiltIn {
@@ -180,6 +205,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "with a wrong clock, certificates are rejected and logs cannot be compared",
         remedy: "set the clock, and synchronise it with NTP",
         level: Level::Failed,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(clock::clock),
     },
     BuiltIn {
@@ -189,6 +215,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "services log in local time, so logs from different time zones cannot be compared",
         remedy: "set the same time zone on all hosts",
         level: Level::Warned,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(identity::time_zone),
     },
     BuiltIn {
@@ -199,6 +226,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
              that tasks already use",
         remedy: "run `restore` again",
         level: Level::Excluded,
+        commands: &[Apply, Rollback, Verify, Status],
         judge: Judge::Facts(restore::unfinished),
     },
     BuiltIn {
@@ -209,6 +237,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "members that form a separate ensemble look healthy, but do not have the cluster's data",
         remedy: "follow the help that the check prints, then run the command again",
         level: Level::Failed,
+        commands: &[Apply],
         judge: Judge::Facts(membership::membership),
     },
     BuiltIn {
@@ -219,6 +248,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
              leaders",
         remedy: "keep the removed members' hosts in the inventory for one more run, with `roles = []`",
         level: Level::Failed,
+        commands: &[Apply],
         judge: Judge::Answers(membership::left),
     },
     BuiltIn {
@@ -228,6 +258,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "a service whose port is taken fails to start, and systemd would restart it endlessly",
         remedy: "stop the other program, or configure another port for the service",
         level: Level::Excluded,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(ports::ports),
     },
     BuiltIn {
@@ -238,6 +269,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "a service fails with incompatible software, at startup or later",
         remedy: "update the package, or install it from the tool's repository",
         level: Level::Excluded,
+        commands: &[Apply, Restore],
         judge: Judge::Requirements,
     },
     BuiltIn {
@@ -248,6 +280,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         remedy: "keep the installed package by listing it in `[packages] provided`, or define a release that \
              uses the installed version",
         level: Level::Excluded,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(downgrade::downgrade),
     },
     BuiltIn {
@@ -258,6 +291,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "a missing package would make the installation fail in the middle of the run",
         remedy: "install the package, add a repository that contains it, or remove it from `[packages] provided`",
         level: Level::Excluded,
+        commands: &[Apply, Restore],
         judge: Judge::Answers(transaction::provided),
     },
     BuiltIn {
@@ -267,6 +301,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "if one repository fails, dnf and yum install nothing, not even uploaded packages",
         remedy: "correct the repository in /etc/yum.repos.d, or disable it",
         level: Level::Excluded,
+        commands: &[Apply, Restore],
         judge: Judge::Answers(transaction::repositories),
     },
     BuiltIn {
@@ -279,6 +314,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         remedy: "follow the help that the check prints, or keep the host's own package with `[packages] \
              provided`",
         level: Level::Excluded,
+        commands: &[Apply, Restore],
         judge: Judge::Answers(transaction::transaction),
     },
     BuiltIn {
@@ -290,6 +326,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
              secrets on the hosts",
         remedy: "get the cluster's secrets file from a backup or from another operator",
         level: Level::Failed,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(secrets::secrets),
     },
     BuiltIn {
@@ -300,6 +337,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "the old value may have leaked",
         remedy: "get the current secrets",
         level: Level::Failed,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(secrets::old),
     },
     BuiltIn {
@@ -311,6 +349,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
              agent's restart",
         remedy: "wait for the tasks to finish, or exclude their agents with `--limit`",
         level: Level::Failed,
+        commands: &[Apply, Rollback, Reboot],
         judge: Judge::Engine,
     },
     BuiltIn {
@@ -322,6 +361,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
              the hosts do not trust",
         remedy: "restore the CA directory, or replace the CA by following the three steps in docs/tls.md",
         level: Level::Excluded,
+        commands: &[Apply, Restore, Verify, Status],
         judge: Judge::Facts(tls::authority),
     },
     BuiltIn {
@@ -331,6 +371,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "a service that restarts after its certificate has expired cannot connect to other services",
         remedy: "run `apply`; if you provide your own certificates, renew them first",
         level: Level::Warned,
+        commands: &[Apply, Restore, Verify, Status],
         judge: Judge::Facts(tls::expiry),
     },
     BuiltIn {
@@ -342,6 +383,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
              would make revoked certificates valid again",
         remedy: "include the host in the run, or get the current CA directory",
         level: Level::Warned,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(tls::revocation),
     },
     BuiltIn {
@@ -352,6 +394,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "a leftover file, for example an editor's backup, can prevent a service from starting or change its behaviour",
         remedy: "delete the file, or set the option in the inventory",
         level: Level::Excluded,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(flags::stray_flags),
     },
     BuiltIn {
@@ -362,6 +405,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "SELinux denies containers access to directories that are not labelled for them",
         remedy: "check the SELinux types of the directories that containers use",
         level: Level::Warned,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(security::selinux),
     },
     BuiltIn {
@@ -371,6 +415,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "without `firewall-cmd`, the tool cannot open the ports of the services",
         remedy: "repair `firewall-cmd`, or open the ports by hand",
         level: Level::Warned,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(security::firewalld),
     },
     BuiltIn {
@@ -382,6 +427,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
              use them to modify the cluster",
         remedy: "close the ports, and add the networks of your clients to `[access]`",
         level: Level::Warned,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(security::open_ports),
     },
     BuiltIn {
@@ -391,6 +437,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "ZooKeeper and Mesos cannot authenticate all clients, so whoever reaches them controls the cluster",
         remedy: "set `firewall` in `[access]` to \"nftables\", or to \"external\" if you protect the ports yourself",
         level: Level::Warned,
+        commands: &[Apply, Restore, Verify],
         judge: Judge::Facts(security::exposure),
     },
     BuiltIn {
@@ -400,6 +447,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "a new host could not join, and a leaving one would be cut off while its tasks run",
         remedy: "add the listed hosts to `--limit`",
         level: Level::Failed,
+        commands: &[Apply, Restore],
         judge: Judge::Answers(firewall::left_out),
     },
     BuiltIn {
@@ -409,6 +457,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "services connect to each other by these names",
         remedy: "add the names to DNS or `/etc/hosts`",
         level: Level::Excluded,
+        commands: &[Apply, Restore],
         judge: Judge::Answers(peers::names),
     },
     BuiltIn {
@@ -420,6 +469,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
              waiting for each other",
         remedy: "open the ports in firewalls and security groups between the hosts",
         level: Level::Excluded,
+        commands: &[Apply, Restore],
         judge: Judge::Answers(peers::reachability),
     },
     BuiltIn {
@@ -432,6 +482,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
              back",
         remedy: "repair the other members first",
         level: Level::Excluded,
+        commands: &[Apply, Restore],
         judge: Judge::Answers(left_out::spare_members),
     },
     BuiltIn {
@@ -443,6 +494,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "the tasks in a removed netgroup would lose all connections that the netgroup allows",
         remedy: "remove the tasks or the conflicting network first, or keep the group in the inventory",
         level: Level::Failed,
+        commands: &[Apply, Restore, Rollback],
         judge: Judge::Facts(policy::policy),
     },
     BuiltIn {
@@ -453,6 +505,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         why: "without such an agent, changes to the policy's rules would not take effect",
         remedy: "run the command again, and include an agent",
         level: Level::Failed,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(policy::host),
     },
     BuiltIn {
@@ -463,6 +516,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
              get different images",
         remedy: "pin the image to a digest in the inventory",
         level: Level::Warned,
+        commands: &[Apply, Restore],
         judge: Judge::Facts(images::images),
     },
     BuiltIn {
@@ -474,14 +528,31 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
              without the services that they depend on",
         remedy: "fix the problems on the excluded hosts",
         level: Level::Failed,
+        commands: &[Apply, Restore],
         judge: Judge::Findings(remaining::remaining),
+    },
+];
+
+/// The parts of checks, mostly for commands to which the whole check does not apply.
+pub(super) const PARTS: &[Part] = &[
+    Part { check: "update", commands: &[Rollback, Reboot, Reset], judge: Judge::Facts(update::later_tool) },
+    Part { check: "disk-space", commands: &[Verify, Status], judge: Judge::Facts(data_space::nearly_full) },
+    Part { check: "membership", commands: &[Rollback], judge: Judge::Mandatory(membership::other_members) },
+    Part { check: "membership", commands: &[Rollback], judge: Judge::Facts(moved_data::moved) },
+    Part { check: "membership", commands: &[Restore], judge: Judge::Engine },
+    Part { check: "left-members", commands: &[Restore], judge: Judge::Engine },
+    Part { check: "old-secrets", commands: &[Rollback], judge: Judge::Facts(secrets::old_in_record) },
+    Part {
+        check: "tls-revocation",
+        commands: &[Apply, Restore, Rollback, Reboot, Reset],
+        judge: Judge::Mandatory(tls::unsigned_list),
     },
 ];
 
 impl From<&BuiltIn> for Check {
     fn from(check: &BuiltIn) -> Self {
-        let BuiltIn { name, about, looks_at, why, remedy, level, .. } = *check;
+        let BuiltIn { name, about, looks_at, why, remedy, level, commands, .. } = *check;
         let [name, about, looks_at, why, remedy] = [name, about, looks_at, why, remedy].map(str::to_owned);
-        Self { name, about, looks_at, why, remedy, level }
+        Self { name, about, looks_at, why, remedy, level, commands: commands.iter().copied().collect() }
     }
 }

@@ -8,7 +8,7 @@ use crate::ensemble::{Refusal, Roster, in_receipt};
 use crate::plan::{Action, Step};
 use config::resolve::{Cluster, ListedMember};
 use config::roles::{PathRef, Role, Where};
-use facts::finding::{Finding, Level};
+use facts::finding::Level;
 use facts::{Answer, Facts, Question};
 use model::diagnostic::{Spanned, commas, few};
 use model::{HostName, UnitName};
@@ -61,11 +61,8 @@ fn unsafe_new_log(input: &Input<'_>, roster: &Roster<'_>) -> Option<Refusal> {
 }
 
 /// Reports ensembles whose current members differ from the inventory. Used by commands that cannot change membership.
-pub fn other_members(input: &Input<'_>) -> Vec<Finding> {
-    let finding = |it: Refusal| {
-        Finding::new("membership", Some(&it.host), Level::Failed, it.seen).with_remedy(it.remedy)
-    };
-    input.rosters().iter().filter_map(Roster::other_members).map(finding).collect()
+pub(super) fn other_members(input: &Input<'_>) -> Vec<Problem> {
+    input.rosters().iter().filter_map(Roster::other_members).map(failed).collect()
 }
 
 /// Whether an ensemble has, or might have, more than one member.

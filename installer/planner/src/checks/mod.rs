@@ -1,8 +1,8 @@
 //! Pre-flight checks: pure functions from the cluster and all hosts' facts and plans to findings.
 //!
-//! Every check has a stable name and a description, and evaluates all hosts at once. [`all`] returns the table of
-//! checks, from which the reference page is generated. Checks that apply to every host are implemented in this module;
-//! role-specific requirements are data in the role files (`[[requires]]`).
+//! Every check has a stable name, a description and a list of the commands that run it, and evaluates all hosts at
+//! once. [`all`] returns the table of checks, from which the reference page is generated. Checks that apply to every
+//! host are implemented in this module; role-specific requirements are data in the role files (`[[requires]]`).
 //!
 //! A problem's level determines whether the whole run is refused, or only the affected host is excluded from it. Almost
 //! everything known about a host is reported by that host and cannot be verified. So one host's problem must not block
@@ -10,6 +10,7 @@
 
 mod built_in;
 mod clock;
+mod command;
 mod data_space;
 mod downgrade;
 mod firewall;
@@ -21,6 +22,7 @@ mod images;
 mod left_out;
 mod membership;
 mod mounts;
+mod moved_data;
 mod named_files;
 mod other_clusters;
 mod own_networks;
@@ -39,7 +41,7 @@ mod transaction;
 mod unit_files;
 mod update;
 
-pub use membership::other_members;
+pub use command::Command;
 pub use mounts::MOUNTS;
 pub use peers::Surroundings;
 pub use reboot::before_reboots;
@@ -49,12 +51,11 @@ pub(crate) use registry::refuse_new_registry;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use self::built_in::{BUILT_IN, Judge};
+use self::built_in::{BUILT_IN, Judge, PARTS, Part};
 use crate::plan::{HostPlan, PlanError};
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
 use config::roles::Catalogue;
-use config::roles::requires::Requirement;
 use facts::finding::{Finding, Level};
 use facts::{Answer, Facts, Question};
 use model::diagnostic::{beginning, quantity};
@@ -78,6 +79,20 @@ pub struct Check {
     pub remedy: String,
     /// The highest severity that the check can report.
     pub level: Level,
+    /// The commands that run the whole check.
+    pub commands: BTreeSet<Command>,
+}
+
+impl Check {
+    fn parts(&self) -> impl Iterator<Item = &'static Part> {
+        PARTS.iter().filter(|part| part.check == self.name)
+    }
+
+    /// The commands that run only a part of the check.
+    pub fn partial_commands(&self) -> BTreeSet<Command> {
+        let commands = self.parts().flat_map(|part| part.commands).copied();
+        commands.filter(|command| !self.commands.contains(command)).collect()
+    }
 }
 
 pub struct Input<'a> {
@@ -90,6 +105,7 @@ pub struct Input<'a> {
 }
 
 /// A reachable host that is being checked.
+#[derive(Clone, Copy)]
 pub struct Subject<'a> {
     pub host: &'a ClusterHost,
     pub desired: &'a DesiredHost,
@@ -150,10 +166,14 @@ pub fn all(roles: &Catalogue) -> Vec<Check> {
                     why: requirement.reason.clone(),
                     remedy: requirement.remedy.clone(),
                     level: requirement.level.into(),
+                    commands: [Command::Apply, Command::Restore].into(),
                 };
                 checks.insert(behind, check);
                 behind += 1;
             }
+        }
+        if let Some(check) = checks.iter_mut().find(|check| check.name == requirement.check()) {
+            check.commands.extend(Command::added_by(requirement));
         }
     }
     checks
@@ -168,38 +188,62 @@ fn append_unique(text: &mut String, more: &str) {
     }
 }
 
-/// Whether any check that is not in `skip` needs the responses to [`Surroundings::questions`].
-pub fn asks(skip: &BTreeSet<&str>) -> bool {
-    BUILT_IN.iter().any(|check| matches!(check.judge, Judge::Answers(_)) && !skip.contains(check.name))
+/// Whether a check of `command` that is not in `skip` needs the responses to [`Surroundings::questions`].
+pub fn asks(command: Command, skip: &BTreeSet<&str>) -> bool {
+    let mut asking = BUILT_IN.iter().filter(|check| matches!(check.judge, Judge::Answers(_)));
+    asking.any(|check| check.commands.contains(&command) && !skip.contains(check.name))
 }
 
-/// Runs all checks that are not in `skip`, in the order of [`all`]. Each check yields one finding per problem, or a
-/// single finding that it passed. Checks that need query responses cover only the hosts that were queried.
-pub fn run(input: &Input<'_>, skip: &BTreeSet<&str>) -> Vec<Finding> {
+/// Runs the checks of `command` that are not in `skip`, in the order of [`all`]. Each check yields one finding per
+/// problem, or, if all of it ran, a single finding that it passed. Checks that need query responses cover only the
+/// hosts that were queried.
+pub fn run(input: &Input<'_>, command: Command, skip: &BTreeSet<&str>) -> Vec<Finding> {
+    // A rollback is urgent, so a host that it leaves alone can block it only through one of the `PARTS`.
+    let changing = (command == Command::Rollback).then(|| input.changing());
+    let examined = changing.as_ref().unwrap_or(input);
     let mut findings: Vec<Finding> = Vec::new();
-    for check in all(&input.cluster.roles).into_iter().filter(|check| !skip.contains(check.name.as_str())) {
+    for check in all(&input.cluster.roles) {
         // Skip the `membership` check if a data disk is not mounted: it would mistake the empty directory for lost
         // data, and advise a restore.
         let is_unmounted = |finding: &Finding| finding.name == MOUNTS && finding.level == Level::Failed;
         if check.name == "membership" && findings.iter().any(is_unmounted) {
             continue;
         }
+        let is_skipped = skip.contains(check.name.as_str());
+        let mut problems = Vec::new();
+        for part in check.parts().filter(|part| part.commands.contains(&command)) {
+            if !is_skipped || matches!(part.judge, Judge::Mandatory(_)) {
+                problems.extend(part.judge.problems(input, &findings));
+            }
+        }
         let built_in = BUILT_IN.iter().find(|built_in| built_in.name == check.name);
-        let (mut problems, looked_at) = match built_in.map(|check| &check.judge) {
-            Some(Judge::Facts(judge)) => (judge(input), input.hosts.len()),
-            Some(Judge::Answers(judge)) => (judge(input), input.asked().count()),
-            Some(Judge::Findings(judge)) => (judge(input, &findings), input.hosts.len()),
-            Some(Judge::Engine) => continue,
-            Some(Judge::Requirements) | None => (Vec::new(), input.hosts.len()),
-        };
-        problems.extend(requirements::of_check(input, &check.name));
-        if problems.is_empty() && !input.hosts.is_empty() {
-            let seen = format!("no problems on {}", quantity(looked_at, "host"));
-            findings.push(Finding::new(&check.name, None, Level::Passed, seen));
+        let judge = built_in.map_or(&Judge::Requirements, |built_in| &built_in.judge);
+        if check.commands.contains(&command) && !is_skipped && !matches!(judge, Judge::Engine) {
+            problems.extend(judge.problems(examined, &findings));
+            problems.extend(requirements::of_check(examined, &check.name));
+            if problems.is_empty() && !examined.hosts.is_empty() {
+                let seen = format!("no problems on {}", quantity(judge.host_count(examined), "host"));
+                findings.push(Finding::new(&check.name, None, Level::Passed, seen));
+            }
         }
         findings.extend(cap_per_host(problems).into_iter().map(|problem| problem.finding(&check.name)));
     }
     findings
+}
+
+impl Judge {
+    fn problems(&self, input: &Input<'_>, earlier: &[Finding]) -> Vec<Problem> {
+        match self {
+            Self::Facts(judge) | Self::Answers(judge) | Self::Mandatory(judge) => judge(input),
+            Self::Findings(judge) => judge(input, earlier),
+            Self::Requirements | Self::Engine => Vec::new(),
+        }
+    }
+
+    /// The number of hosts that the check covers.
+    fn host_count(&self, input: &Input<'_>) -> usize {
+        if matches!(self, Self::Answers(_)) { input.asked().count() } else { input.hosts.len() }
+    }
 }
 
 /// The maximum number of problems that one check reports for one host.
@@ -226,58 +270,13 @@ fn cap_per_host(mut problems: Vec<Problem>) -> Vec<Problem> {
     problems
 }
 
-/// Runs only the checks that detect:
-/// - files that must not be added or removed while a service is running, such as those for TLS between members
-/// - the removal of network policy groups that are in use
-/// - an unfinished restore
-pub fn run_lasting(input: &Input<'_>) -> Vec<Finding> {
-    // A change that only strict mode refuses can have been made, so it must be possible to undo it.
-    let is_lasting = |it: &Requirement| it.lasting_file.is_some() && !it.strict_only;
-    run_some(input, is_lasting, &["policy", "unfinished-restore"])
-}
-
-/// Runs the checks that are common to all commands that change hosts. If `with_update` is set, also reports hosts that
-/// were installed by a newer version of the tool. That test is optional because it belongs to the `update` check, which
-/// the operator can skip.
-pub fn run_always(input: &Input<'_>, with_update: bool) -> Vec<Finding> {
-    let later = if with_update { update::later_tool(input) } else { Vec::new() };
-    let later = later.into_iter().map(|problem| problem.finding("update"));
-    later
-        .chain(tls::unsigned_list(input).into_iter().map(|problem| problem.finding("tls-revocation")))
-        .collect()
-}
-
-/// Runs the checks of the cluster's current state, independent of any plan, for `verify` and `status`.
-pub fn run_standing(input: &Input<'_>) -> Vec<Finding> {
-    let mut findings = run_some(
-        input,
-        |requirement| requirement.verified,
-        &[MOUNTS, "tls-authority", "tls-expiry", "unfinished-restore"],
-    );
-    // Of the `disk-space` check, run only the test for nearly full data directories. The rest of that check compares
-    // the free space with what a plan would install, and there is no plan here.
-    findings.extend(data_space::nearly_full(input).into_iter().map(|problem| problem.finding("disk-space")));
-    findings
-}
-
-/// Runs the `exposure` check, for `verify`.
-pub fn run_exposure(input: &Input<'_>) -> Vec<Finding> {
-    run_some(input, |_| false, &["exposure"])
-}
-
-/// Runs a subset of the checks: those listed in `named`, and those for which a role declares a requirement that
-/// satisfies `is_one`. Findings that passed are not returned.
-fn run_some(input: &Input<'_>, is_one: fn(&Requirement) -> bool, named: &[&str]) -> Vec<Finding> {
-    let requirements = input.cluster.roles.iter().flat_map(|role| &role.requires).filter(|it| is_one(it));
-    let some: BTreeSet<&str> = requirements.map(Requirement::check).chain(named.iter().copied()).collect();
-    let all = all(&input.cluster.roles);
-    let others = all.iter().map(|check| check.name.as_str()).filter(|name| !some.contains(name));
-    let mut findings = run(input, &others.collect());
-    findings.retain(|finding| !finding.ok);
-    findings
-}
-
 impl Input<'_> {
+    /// The same input without the hosts that the run leaves unchanged.
+    fn changing(&self) -> Self {
+        let hosts = self.hosts.iter().filter(|subject| subject.plan.is_ok_and(|plan| plan.changes() > 0));
+        Self { cluster: self.cluster, hosts: hosts.copied().collect(), missing: self.missing.clone() }
+    }
+
     fn subject(&self, name: &HostName) -> Option<&Subject<'_>> {
         self.hosts.iter().find(|subject| subject.host.name == *name)
     }

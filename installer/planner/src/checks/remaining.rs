@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Input, Problem};
+use super::{Input, Problem, Subject};
 use config::desired::DesiredHost;
 use facts::finding::{Finding, Level};
 use model::diagnostic::{commas, few};
@@ -16,7 +16,7 @@ use model::{HostName, RoleName};
 pub(super) fn remaining(input: &Input<'_>, findings: &[Finding]) -> Vec<Problem> {
     let excluded = findings.iter().filter(|finding| finding.level == Level::Excluded);
     let excluded: BTreeSet<&HostName> = excluded.filter_map(|finding| finding.host.as_ref()).collect();
-    let (out, left): (Vec<_>, Vec<_>) =
+    let (out, left): (Vec<&Subject<'_>>, Vec<&Subject<'_>>) =
         input.hosts.iter().partition(|subject| excluded.contains(&subject.host.name));
     let left: Vec<&DesiredHost> =
         left.into_iter().filter(|subject| subject.plan.is_ok()).map(|subject| subject.desired).collect();

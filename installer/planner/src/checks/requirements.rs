@@ -239,9 +239,14 @@ fn lasting(input: &Input<'_>, subject: &Subject<'_>, role: &Role, file: &Lasting
     }
     let (wanted, there) = (subject.desired.files.get(path), subject.facts.files.get(path));
     if let Some(value) = value {
+        let Some(wanted) = wanted else {
+            let is_removed = there.is_some() && value.is_match("");
+            return is_removed
+                .then(|| format!("{unit} is running with {means} in {path}, which the run would remove"));
+        };
         // The facts include a file's content only if it differs from the desired content.
         let now = String::from_utf8_lossy(there?.content.as_ref()?);
-        let next = wanted?.content.to_string();
+        let next = wanted.content.to_string();
         let (is, to_be) = (value.group(&now)?, value.group(&next)?);
         return (is != to_be).then(|| {
             format!("{unit} is running with {means} {is}, and the run would change that to {to_be}")

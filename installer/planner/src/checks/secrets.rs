@@ -62,23 +62,55 @@ pub(super) fn secrets(input: &Input<'_>) -> Vec<Problem> {
 /// Reports the secrets that the run would set back to an earlier value, which may have leaked.
 pub(super) fn old(input: &Input<'_>) -> Vec<Problem> {
     let cluster = input.cluster;
-    let problem = |subject: &Subject<'_>| {
-        let (file, receipt) = (cluster.secrets_file.as_ref()?, subject.facts.receipt.as_ref()?);
-        let is_old =
-            |(name, value): &(&VarName, &str)| receipt.has_replaced(name, value) && !has(subject, value);
-        let old = few(used(cluster, subject.desired).filter(is_old).map(|(name, _)| name));
-        (!old.is_empty()).then(|| {
-            subject.problem(
-                strict_level(cluster.rollout.strict),
-                format!("the run restores secrets that an earlier run replaced: {old}"),
-                format!(
-                    "{file} or the environment is outdated: get the current secrets. To return to the old \
-                     ones, pass `--skip-check old-secrets`."
-                ),
-            )
-        })
-    };
+    let Some(file) = &cluster.secrets_file else { return Vec::new() };
+    let help = format!("{file} or the environment is outdated: get the current secrets.");
+    let problem = |subject: &Subject<'_>| restored(cluster, subject, used(cluster, subject.desired), &help);
     input.hosts.iter().filter_map(problem).collect()
+}
+
+/// The same for a rollback. Its secrets are only in the recorded files, so their words are compared with the digests
+/// in the receipt.
+pub(super) fn old_in_record(input: &Input<'_>) -> Vec<Problem> {
+    let problem = |subject: &Subject<'_>| {
+        let files = subject.desired.files.values().filter(|file| file.secret);
+        let words = files.flat_map(|file| file.content.split_whitespace());
+        let values: BTreeSet<String> = words.flat_map(possible_secrets).collect();
+        let history = &subject.facts.receipt.as_ref()?.secrets;
+        let names = history.keys().filter(|name| input.cluster.roles.variable(name.as_str()).is_some());
+        let pairs = names.flat_map(|name| values.iter().map(move |value| (name, value.as_str())));
+        let help = "To keep the current secrets, run `apply` with the inventory from that run.";
+        restored(input.cluster, subject, pairs, help)
+    };
+    input.changing().hosts.iter().filter_map(problem).collect()
+}
+
+/// The secrets that a word may hold: bare, as a JSON string, after `USER:` or `KEY=`, or in a URL.
+fn possible_secrets(word: &str) -> Vec<String> {
+    let login = word.split_once("://").and_then(|(_, rest)| rest.rsplit_once('@'));
+    let login = login.map_or(word, |(login, _)| login);
+    let after = [login.split_once(':'), word.split_once('=')].into_iter().flatten().map(|(_, value)| value);
+    let bare = after.chain([word]);
+    let quoted = bare.clone().filter_map(|text| serde_json::from_str(text.trim_end_matches([',', '}'])).ok());
+    bare.map(str::to_owned).chain(quoted).collect()
+}
+
+/// Reports those of `secrets` that an earlier run replaced on the host.
+fn restored<'a>(
+    cluster: &Cluster,
+    subject: &Subject<'_>,
+    secrets: impl Iterator<Item = (&'a VarName, &'a str)>,
+    help: &str,
+) -> Option<Problem> {
+    let receipt = subject.facts.receipt.as_ref()?;
+    let old = secrets.filter(|(name, value)| receipt.has_replaced(name, value) && !has(subject, value));
+    let old = few(old.map(|(name, _)| name));
+    (!old.is_empty()).then(|| {
+        subject.problem(
+            strict_level(cluster.rollout.strict),
+            format!("the run restores secrets that an earlier run replaced: {old}"),
+            format!("{help} To return to the old ones, pass `--skip-check old-secrets`."),
+        )
+    })
 }
 
 /// Adds the host's secrets to the history that the `old-secrets` check reads.

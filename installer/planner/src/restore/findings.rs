@@ -24,13 +24,13 @@ fn warning(seen: impl Into<String>) -> Finding {
 }
 
 impl<'a> Restoration<'a> {
-    /// The checks of `apply` that are skipped for a restore. Most protect a running ensemble, which a restore replaces
-    /// as a whole.
-    pub fn checks_to_skip(&self) -> impl Iterator<Item = &'a str> {
+    /// The checks with which the restored roles protect their running members. They do not apply, because a restore
+    /// replaces all members at once.
+    pub fn checks_of_replaced_members(&self) -> impl Iterator<Item = &'a str> {
         let roles = self.cluster.roles.iter().filter(|role| self.restored.contains_key(&role.name));
         let requirements = roles.flat_map(|role| &role.requires);
         let of_members = requirements.filter(|it| it.majority.is_some() || it.lasting_file.is_some());
-        of_members.map(Requirement::check).chain(["membership", "left-members", "unfinished-restore"])
+        of_members.map(Requirement::check)
     }
 
     /// Ignores failed and timed-out queries to the services that the restore affects, by removing those failures from

@@ -116,7 +116,8 @@ pub(crate) fn checks(data: &Data) -> String {
     let roles = Catalogue::load(data).unwrap();
     let mut page = head(
         "Checks",
-        "`plan`, `apply` and `validate --hosts` run these checks before any change, on all hosts at once. `--skip-check NAME`\n\
+        "Commands run these checks before any change, on all hosts at once; `plan` and `validate --hosts` run those of `apply`.\n\
+         `restore` omits the checks with which a restored role protects its running members. `--skip-check NAME`\n\
          skips a check. Your own roles can define more checks ([Writing a role](../writing-a-role.md)). The level of a check\n\
          determines what happens if it fails:\n\n\
          - *excludes*: the host is not changed. The run continues with the others, as if the host were unreachable, and\n\
@@ -126,7 +127,7 @@ pub(crate) fn checks(data: &Data) -> String {
            majority remains for those that need it, for example the only master.\n\
          - *warns*: the run continues.\n\n\
          Excluded hosts do not count as failures for `[rollout] max_failures`, which limits the failures that a change causes.\n\n\
-         | check | requires that | level | data | reason | fix |\n|---|---|---|---|---|---|",
+         | check | requires that | level | commands | data | reason | fix |\n|---|---|---|---|---|---|---|",
     );
     for check in checks::all(&roles) {
         let level = match check.level {
@@ -134,9 +135,14 @@ pub(crate) fn checks(data: &Data) -> String {
             Level::Excluded => "excludes",
             Level::Passed | Level::Skipped | Level::Warned => "warns",
         };
+        let whole = check.commands.iter().map(|command| format!("`{}`", command.name()));
+        let partial =
+            check.partial_commands().into_iter().map(|command| format!("`{}` (in part)", command.name()));
+        let commands = Vec::from_iter(whole.chain(partial)).join(", ");
         let checks::Check { name, about, looks_at, why, remedy, .. } = check;
         let [about, looks_at, why, remedy] = [about, looks_at, why, remedy].map(|text| cell(&text));
-        writeln!(page, "| `{name}` | {about} | {level} | {looks_at} | {why} | {remedy} |").unwrap();
+        writeln!(page, "| `{name}` | {about} | {level} | {commands} | {looks_at} | {why} | {remedy} |")
+            .unwrap();
     }
     page.push_str(
         "\n## Requirements of roles\n\nThe requirements that role files define, with the check that each belongs to.\n\n\

@@ -308,8 +308,11 @@ fn an_update_switches_no_protection_off_unasked() {
             packages: None,
             answers: None,
         };
-        let findings =
-            checks::run(&Input { cluster: &cluster, hosts: vec![subject], missing: Vec::new() }, &[].into());
+        let findings = checks::run(
+            &Input { cluster: &cluster, hosts: vec![subject], missing: Vec::new() },
+            checks::Command::Apply,
+            &[].into(),
+        );
         findings
             .into_iter()
             .filter(|finding| finding.name == "update" && finding.level == Level::Excluded)

@@ -3,7 +3,7 @@
 use super::{Bench, INVENTORY};
 use deploy::host::memory::MemoryHost;
 use facts::FactsQuery;
-use planner::checks;
+use planner::checks::Command;
 
 /// A cluster whose first master runs with one table of variables, and is planned with another.
 fn changed(masters: u8, before: &str, after: &str) -> Bench {
@@ -20,10 +20,11 @@ fn finding(bench: &Bench) -> Option<String> {
 }
 
 #[test]
-fn strict_mode_refuses_them_and_a_rollback_can_undo_them() {
+fn strict_mode_refuses_them_in_a_rollback_too() {
     for (masters, before, after, shown) in [
         (1, "", "marathon_zk_path = '/new'", "to /new:"),
         (1, "marathon_options.mesos_role = 'old'", "marathon_options.mesos_role = 'new'", "to new:"),
+        (1, "marathon_options.mesos_role = 'old'", "", "mesos_role, which the run would remove:"),
         (1, "", "zookeeper_log_dir = '/new'", "to /new:"),
         (1, "zookeeper_log_dir = '/old'", "", "to /var/lib/zookeeper:"),
         (1, "", "etcd_client_port = 2389", "to 2389:"),
@@ -35,8 +36,10 @@ fn strict_mode_refuses_them_and_a_rollback_can_undo_them() {
             bench.cluster.rollout.strict = is_strict;
             let found = finding(&bench).unwrap_or_default();
             assert!(found.starts_with(level) && found.contains(shown), "{after}: {found}");
+            let problems = bench.problems(Command::Rollback);
+            let found = problems.iter().find(|it| it.name == "live-changes" && it.seen.contains(shown));
+            assert_eq!(found.map(|it| it.fails()), Some(is_strict), "{after}");
         }
-        assert!(checks::run_lasting(&bench.input(&bench.plans())).is_empty(), "{after}");
         bench.facts("m1").units.clear();
         assert_eq!(finding(&bench), None, "a stopped service: {after}");
     }
@@ -51,4 +54,28 @@ fn other_changes_of_the_same_files_pass() {
     ] {
         assert_eq!(finding(&changed(1, "", after)), None, "{after}");
     }
+}
+
+#[test]
+fn a_rollback_keeps_the_data_directories_that_the_host_uses() {
+    let is_refused = |bench: &Bench| {
+        let problems = bench.problems(Command::Rollback);
+        problems
+            .iter()
+            .any(|it| it.fails() && it.seen.contains("keeps its data in") && it.seen.contains("/srv/moved"))
+    };
+    for name in
+        ["zookeeper_log_dir", "zookeeper_data_dir", "etcd_data_dir", "etcd_wal_dir", "mesos_master_work_dir"]
+    {
+        let moved = format!("{name} = '/srv/moved'");
+        for mut bench in [changed(1, &moved, ""), changed(1, "", &moved)] {
+            assert!(is_refused(&bench), "{name}");
+            bench.facts("m1").units.clear();
+            assert!(is_refused(&bench), "a stopped service: {name}");
+            bench.skip.insert("membership");
+            assert!(!is_refused(&bench), "{name}");
+        }
+    }
+    let harmless = changed(1, "mesos_log_dir = '/srv/moved'\nzookeeper_tick_time = 3000", "");
+    assert_eq!(harmless.problems(Command::Rollback), []);
 }

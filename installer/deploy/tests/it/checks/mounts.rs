@@ -41,7 +41,9 @@ fn a_member_without_its_disk_refuses_the_run_and_no_restore_is_advised() {
     let findings = bench.findings();
     assert!(findings.contains(&format!("fail mounts m1: {seen}")), "{findings}");
     assert!(!findings.contains("restore") && !findings.contains("membership"), "{findings}");
-    assert!(checks::run_standing(&bench.input(&bench.plans())).iter().any(|finding| finding.seen == seen));
+    for command in [checks::Command::Status, checks::Command::Rollback] {
+        assert!(bench.problems(command).iter().any(|finding| finding.seen == seen), "{command:?}");
+    }
 
     bench.skip.insert(checks::MOUNTS);
     assert!(bench.findings().contains("Run `restore`"), "the operator has given the disk up");

@@ -172,8 +172,7 @@ fn members_with_expired_certificates_restart_together() {
     let on = |day| operator.run(day, "").after(&installed);
     assert_eq!(on(300).of_check("tls-expiry", "m1"), "");
     let (due, expired) = (on(340), operator.saved(366, "").after(&installed));
-    let plans = due.plans();
-    let standing = checks::run_standing(&due.input(&plans));
+    let standing = due.problems(checks::Command::Status);
     assert!(standing.len() == 5 && !standing.iter().any(|finding| finding.fails()), "{standing:?}");
     assert!(standing[0].seen.contains(" expires on 2025-10-04 "), "{standing:?}");
     assert_eq!(due.takes_turns(), [true; 3]);

@@ -49,9 +49,8 @@ impl Operator {
 impl Bench {
     /// The problems that a check finds, each as `fail` or `warn` with its text and remedy.
     fn problems_of(&self, check: &str) -> Vec<String> {
-        let plans = self.plans();
-        let findings = checks::run(&self.input(&plans), &self.skip).into_iter();
-        let problems = findings.filter(|finding| finding.name == check && !finding.ok);
+        let problems =
+            self.problems(checks::Command::Apply).into_iter().filter(|finding| finding.name == check);
         let level = |fails| if fails { "fail" } else { "warn" };
         problems.map(|it| format!("{} {} | {}", level(it.fails()), it.seen, it.remedy.unwrap())).collect()
     }
@@ -145,9 +144,9 @@ fn what_issues_no_certificate_needs_no_key_of_the_authority() {
     let signed = installed::cluster(&run.cluster, &[(&desired, &run.facts["m1"])], &|_| None).unwrap();
     assert!(Bench::of(signed).desired == installed.desired);
 
-    let bare = operator.cluster("t", BOTH);
-    let plans = bare.plans();
-    let refusals = checks::run_always(&bare.input(&plans), true);
+    let mut bare = operator.cluster("t", BOTH);
+    bare.skip.insert("tls-revocation");
+    let refusals = bare.problems(checks::Command::Rollback);
     assert!(
         refusals[0].fails() && refusals[0].seen.ends_with("ca.key is missing or encrypted"),
         "{refusals:?}"
@@ -163,4 +162,25 @@ fn clusters_that_share_a_directory_keep_the_certificates_that_the_other_revokes(
     assert_eq!(run("staging").cluster.revoked_hosts.len(), 1);
     run("production");
     assert!(fs_err::read(operator.file("tls/production.pem")).unwrap() == certificate);
+}
+
+#[test]
+fn a_rollback_recognises_each_replaced_secret_in_the_recorded_files() {
+    let operator = Operator::new();
+    let old = operator.cluster("t", SECRETS).saved();
+    operator.write_secrets(|_| String::new());
+    let new = operator.cluster("t", SECRETS);
+    let mut rollback = Bench::of(old.cluster.clone()).after(&new);
+    rollback.cluster.secrets.clear();
+    let receipt = rollback.facts("m1").receipt.as_mut().unwrap();
+    for run in [&old, &new] {
+        checks::record_secrets(receipt, &run.cluster, &run.desired[0]);
+    }
+    let histories = std::mem::take(&mut receipt.secrets);
+    assert_eq!(histories.len(), 5);
+    for (name, history) in histories {
+        rollback.facts("m1").receipt.as_mut().unwrap().secrets = [(name.clone(), history)].into();
+        let problems = rollback.problems(checks::Command::Rollback);
+        assert!(problems.iter().any(|it| it.seen.ends_with(&format!("replaced: {name}"))), "{name}");
+    }
 }

@@ -27,7 +27,8 @@ pub(super) fn replace_all_and_roll_back(lab: &mut Lab) {
     });
     assert_ne!(lab.on("master-1", PASSWORD), password);
     keeping_tasks(lab, || {
-        lab.run("rollback", &["--yes"]).exit(0);
+        lab.run("rollback", &["--yes"]).exit(4).assert_check("old-secrets", "master-1", &["marathon_secret"]);
+        lab.run("rollback", &["--yes", "--skip-check", "old-secrets"]).exit(0);
         fs_err::write(&file, secrets).unwrap();
     });
     assert_eq!(lab.on("master-1", PASSWORD), password);
