@@ -12,8 +12,8 @@ use camino::{Utf8Path, Utf8PathBuf};
 use local::Lock;
 use secrecy::{ExposeSecret as _, SecretString};
 
-use model::Digest;
 use model::diagnostic::{Explain, Explanation};
+use model::{Digest, HostName};
 
 /// The secrets, keys and certificates that a run has generated and not yet saved.
 #[derive(Debug, Clone, Default)]
@@ -23,6 +23,10 @@ pub struct Drafts {
     /// Further files to write, grouped by lock file. These only record information, such as which cluster owns a
     /// directory. A failure to write them is ignored, so that a run also works with a read-only directory.
     pub(crate) optional: Vec<(Utf8PathBuf, Vec<Draft>)>,
+    /// The changes to make once a host gets the certificate revocation list, with their lock file.
+    pub(crate) on_revocation: Option<(Utf8PathBuf, Vec<Draft>)>,
+    /// The hosts that are back in the inventory and keep their certificates, whose revocation was never confirmed.
+    pub returned_hosts: BTreeSet<HostName>,
     /// The paths of the secrets file and of the CA key, each only if this run generates it from scratch, as for a new
     /// cluster.
     pub begun: Vec<Utf8PathBuf>,
@@ -93,6 +97,12 @@ impl Drafts {
         self.files.iter().try_for_each(|(lock, files)| save(lock, files))?;
         self.optional.iter().for_each(|(lock, files)| drop(save(lock, files)));
         Ok(())
+    }
+
+    /// Records that the certificate revocation list is sent to a host, which makes its entries final. A failure is
+    /// ignored, because the directory may be read-only, and the `tls-revocation` check reads the hosts' lists too.
+    pub fn confirm_revocations(&self) {
+        self.on_revocation.iter().for_each(|(lock, files)| drop(save(lock, files)));
     }
 
     /// Whether the run has generated a secret, a key or a certificate.

@@ -16,7 +16,7 @@ use deploy::mission::Mission;
 use deploy::run::{Operator, Run, Stopped};
 use facts::finding::{Finding, Level};
 use model::diagnostic::{Explanation, quantity};
-use planner::plan::HostPlan;
+use planner::plan::{self, HostPlan};
 
 /// The options of a command that changes hosts.
 #[derive(Default)]
@@ -119,6 +119,16 @@ impl Terminal<'_> {
     pub(crate) fn save_drafts(&self, plans: &[&HostPlan]) -> Result<(), Failure> {
         if plans.is_empty() { Ok(()) } else { self.prepared.cluster.drafts.save().map_err(Failure::usage) }
     }
+
+    /// Saves what this machine must know before the plans are executed.
+    fn save_before_execution(&self, plans: &[&HostPlan]) -> Result<(), Failure> {
+        self.save_drafts(plans)?;
+        let cluster = &self.prepared.cluster;
+        if plans.iter().any(|plan| plan::writes_revocation_list(plan, cluster)) {
+            cluster.drafts.confirm_revocations();
+        }
+        Ok(())
+    }
 }
 
 impl Operator for Terminal<'_> {
@@ -139,12 +149,12 @@ impl Operator for Terminal<'_> {
         self.show_drafts(plans);
         if changes == 0 || self.how.yes {
             self.show(show_brief_plan, plans);
-            return self.save_drafts(plans);
+            return self.save_before_execution(plans);
         }
         self.show(show_plan, plans);
         let hosts = plans.iter().filter(|plan| plan.changes() > 0).count();
         self.confirm(&format!("{} on {}. Continue?", quantity(changes, "change"), quantity(hosts, "host")))?;
-        self.save_drafts(plans)
+        self.save_before_execution(plans)
     }
 
     fn agree_to_finish(&self) -> Result<(), Failure> {

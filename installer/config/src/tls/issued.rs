@@ -76,14 +76,22 @@ pub(super) fn load(
                 certificate: described(&what, to_pem(&pair.certificate)?, &pair.certificate)?,
                 key: Arc::new(SecretString::from(key_to_pem(&pair.key)?)),
             });
+            if directory.is_only_planned(&serial(&pair.certificate)?) {
+                cluster.drafts.returned_hosts.insert(host.name.clone());
+            }
             directory.used.push(pair.certificate);
         }
     }
     directory.copies.revoke(cluster, (authority, directory.key_path()), &directory.used, now)?;
+    let marks = if is_shared { Vec::new() } else { directory.planned_marks(cluster) };
+    let new_marks = marks.iter().filter(|mark| !mark.exists());
+    records.extend(new_marks.map(|mark| Draft::over(mark, Some(String::new()))));
     records.extend(signed_list(&list_file, &kept_list, cluster, access));
     if access != Access::Issue {
         return Ok(());
     }
+    cluster.drafts.on_revocation =
+        Some((lock.clone(), marks.iter().map(|mark| Draft::over(mark, None)).collect()));
     if !directory.drafts.is_empty() {
         records.append(&mut directory.drafts);
         cluster.drafts.files.push((lock, records));
@@ -162,7 +170,7 @@ struct Directory<'a> {
     member_names: Vec<(RoleName, String)>,
     copies: Copies,
     drafts: Vec<Draft>,
-    /// The serial numbers that earlier runs have revoked.
+    /// The serial numbers in the CRL that an earlier run signed.
     revoked: BTreeSet<String>,
     /// The host certificates that are in use. This includes certificates that this run replaces, because services keep
     /// using those until they restart.
@@ -172,6 +180,23 @@ struct Directory<'a> {
 impl Directory<'_> {
     fn path(&self, name: &str) -> Utf8PathBuf {
         self.settings.dir.join(name)
+    }
+
+    fn is_only_planned(&self, serial: &str) -> bool {
+        self.copies.planned_mark(serial).exists()
+    }
+
+    /// Whether a run may have sent the certificate's revocation to a host.
+    fn is_revoked(&self, serial: &str) -> bool {
+        self.revoked.contains(serial) && !self.is_only_planned(serial)
+    }
+
+    /// The marks for the deleted hosts' revocations that no run has sent to a host.
+    fn planned_marks(&self, cluster: &Cluster) -> Vec<Utf8PathBuf> {
+        let planned = cluster.revoked_hosts.iter().filter(|(serial, host)| {
+            self.is_only_planned(serial) || (!self.revoked.contains(*serial) && cluster.host(host).is_none())
+        });
+        planned.map(|(serial, _)| self.copies.planned_mark(serial)).collect()
     }
 
     /// The key file of the CA that issues the certificates.
@@ -247,7 +272,7 @@ impl Directory<'_> {
         let others = Subject { names: others, addresses: Vec::new() };
         let found = match (read_key(&key)?, read_certificate(&pem)?) {
             // A host that is added again may have been removed because its key leaked.
-            (_, Some(old)) if access == Access::Issue && self.revoked.contains(&serial(&old)?) => None,
+            (_, Some(old)) if access == Access::Issue && self.is_revoked(&serial(&old)?) => None,
             (Some(key), Some(certificate)) => Some(Pair { certificate, key }),
             _ => None,
         };

@@ -4,6 +4,9 @@
 //! A certificate is revoked once no host uses it. That happens when its host leaves the inventory, or when the operator
 //! deletes its file to force a new certificate. The dates in the CRL are constant, so the CRL changes only when its
 //! entries do.
+//!
+//! `plan` signs the CRL too, so an entry does not show that any host has it. The certificate of a deleted host is
+//! therefore marked as *planned* until a run sends its revocation to a host. Until then, the host can return with it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -67,6 +70,11 @@ impl Copies {
     /// revoked and stays valid until it expires.
     pub(super) fn forget(&self, certificate: &X509Ref) -> Result<Draft, TlsError> {
         Ok(Draft::over(&self.path(certificate)?, None))
+    }
+
+    /// The empty file that marks a revocation as planned.
+    pub(super) fn planned_mark(&self, serial: &str) -> Utf8PathBuf {
+        self.0.join(format!("{serial}.planned"))
     }
 
     /// Builds the cluster's certificate revocation list (CRL). It lists every issued certificate that is neither in use

@@ -62,6 +62,7 @@ impl Bench {
         let (inventory, mut cluster) = self.resolved();
         let diagnostics = load(&inventory, &mut cluster, access, now)?;
         cluster.drafts.save().unwrap();
+        cluster.drafts.confirm_revocations();
         Ok((cluster, diagnostics))
     }
 

@@ -111,6 +111,19 @@ pub(super) fn revocation(input: &Input<'_>) -> Vec<Problem> {
     for subject in &input.hosts {
         let change = replaced(subject, list).find_map(|(_, there)| Revocation::since(there, input.cluster));
         let Some(change) = change else { continue };
+        // A run with another copy of the directory has applied what this copy knows only as planned.
+        let returned =
+            few(change.restored.iter().filter(|host| input.cluster.drafts.returned_hosts.contains(**host)));
+        if !returned.is_empty() {
+            problems.push(subject.problem(
+                Level::Failed,
+                format!(
+                    "the certificate of {returned} is revoked on this host, and would become valid again"
+                ),
+                reissue_help(&returned),
+            ));
+            continue;
+        }
         // One run cannot both reinstate a revoked certificate and revoke a replaced one. Reinstating needs the new
         // revocation list before services restart, but revoking needs it only after they restart.
         if !change.restored.is_empty() && !change.replaced.is_empty() {
@@ -121,10 +134,7 @@ pub(super) fn revocation(input: &Input<'_>) -> Vec<Problem> {
                     "the revoked certificate of {restored} cannot be made valid again in time, because \
                      the revocation list is updated only after {replaced} uses its new certificate"
                 ),
-                format!(
-                    "Delete `HOST.pem` for {restored} from the `[tls]` directory, so that the run issues \
-                     a new certificate."
-                ),
+                reissue_help(&restored),
             ));
             continue;
         }
@@ -155,6 +165,12 @@ pub(super) fn revocation(input: &Input<'_>) -> Vec<Problem> {
         }
     }
     problems
+}
+
+fn reissue_help(hosts: &str) -> String {
+    format!(
+        "Delete `HOST.pem` for {hosts} from the `[tls]` directory, so that the run issues a new certificate."
+    )
 }
 
 /// Whether `host`, whose certificate the run removes from the revocation list, has simply returned to the inventory.

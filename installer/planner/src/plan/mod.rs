@@ -49,7 +49,7 @@ pub use packages::{verify_packages, with_required};
 pub use peers::with_peers;
 pub use preview::preview;
 pub use reset::{found_data, reset};
-pub use revocation::with_revocation;
+pub use revocation::{with_revocation, writes_revocation_list};
 pub use step::{HostPlan, Step};
 pub use tasks::{threat, with_drain};
 pub use units::unhealthy;

@@ -25,3 +25,11 @@ pub fn with_revocation(mut plan: HostPlan, cluster: &Cluster, facts: &Facts) -> 
     }
     plan
 }
+
+/// Whether the plan sends the cluster's certificate revocation list to its host.
+pub fn writes_revocation_list(plan: &HostPlan, cluster: &Cluster) -> bool {
+    let Some(list) = &cluster.revoked else { return false };
+    plan.steps.iter().any(|step| {
+        matches!(&step.action, Action::WriteFile(write) if write.file.get().content.trim() == list.pem.trim())
+    })
+}

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use planner::{checks, installed};
+use planner::{checks, installed, plan};
 
 use super::Bench;
 use super::replacing::Operator;
@@ -183,4 +183,38 @@ fn a_rollback_recognises_each_replaced_secret_in_the_recorded_files() {
         let problems = rollback.problems(checks::Command::Rollback);
         assert!(problems.iter().any(|it| it.seen.ends_with(&format!("replaced: {name}"))), "{name}");
     }
+}
+
+#[test]
+fn a_deleted_host_returns_with_its_certificate_unless_a_host_got_the_revocation() {
+    let operator = Operator::new();
+    let agent = "}, { name = 'a1', address = '10.0.0.11', roles = ['agent'] }]";
+    let with_agent = || operator.run_of(0, inventory("t", BOTH).replace("}]", agent));
+    let installed = with_agent().saved();
+    let writes_list = |run: &Bench| {
+        Vec::from_iter(run.plans().iter().flatten().map(|it| plan::writes_revocation_list(it, &run.cluster)))
+    };
+    assert_eq!(writes_list(&installed), [true, false]);
+
+    operator.cluster("t", BOTH).saved();
+    let planned = operator.cluster("t", BOTH).saved();
+    fs_err::rename(operator.file("tls/ca.key"), operator.file("ca.key")).unwrap();
+    assert!(
+        operator.cluster("t", BOTH).desired == planned.desired,
+        "`plan` signs for a machine without the key"
+    );
+    fs_err::rename(operator.file("ca.key"), operator.file("tls/ca.key")).unwrap();
+    let returned = with_agent().saved().after(&installed);
+    assert!(returned.desired == installed.desired);
+    assert_eq!(returned.problems_of("tls-revocation"), [""; 0]);
+
+    let applied_elsewhere = with_agent().after(&planned).problems_of("tls-revocation");
+    assert!(
+        applied_elsewhere[0].starts_with("fail the certificate of a1 is revoked"),
+        "{applied_elsewhere:?}"
+    );
+
+    operator.cluster("t", BOTH).saved().cluster.drafts.confirm_revocations();
+    operator.cluster("t", BOTH).saved();
+    assert_eq!(Vec::from_iter(with_agent().cluster.revoked_hosts.into_values()), ["a1"]);
 }
