@@ -372,6 +372,7 @@ fn a_rollback_does_not_take_tls_from_running_members() {
         host.files.insert("/etc/zookeeper/tls/ca.pem".parse().unwrap(), file);
     }
     assert!(bench.apply(&desired, &set).all_well());
+    bench.skip.clear();
     let Err(RunError::Whole(findings)) = bench.try_rollback(&desired, None, None) else { panic!() };
     let seen = &findings[0].seen;
     assert!(

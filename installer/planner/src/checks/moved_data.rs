@@ -1,6 +1,7 @@
 //! Checks that a rollback leaves each ensemble member with the data directories that it uses.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use super::{Input, Problem, Subject};
 use config::roles::Role;
@@ -42,8 +43,12 @@ fn of_member(subject: &Subject<'_>, role: &Role) -> Option<Problem> {
     })
 }
 
-/// The `known` directories that a file sets, in lines of the form `KEY=DIRECTORY` or `DIRECTORY`.
+/// The `known` directories that contain the paths in lines of the form `KEY=PATH` or `PATH`.
 fn configured<'k>(text: &str, known: &BTreeSet<&'k str>) -> BTreeSet<&'k str> {
     let values = text.lines().map(|line| line.split_once('=').map_or(line, |(_, value)| value));
-    values.filter_map(|value| known.get(value.trim_matches([' ', '"'])).copied()).collect()
+    let innermost = |value: &str| {
+        let path = Path::new(value.trim_matches([' ', '"']));
+        known.iter().copied().rfind(|directory| path.starts_with(directory))
+    };
+    values.filter_map(innermost).collect()
 }
