@@ -38,6 +38,13 @@ static KEYWORDS: [(&str, Client); 6] = [
 ];
 
 impl Client {
+    pub fn network(&self) -> Option<Ipv4Net> {
+        match self {
+            Self::Network(network) => Some(*network),
+            _ => None,
+        }
+    }
+
     pub(crate) fn keywords<'a>() -> impl Iterator<Item = &'a str> {
         KEYWORDS.iter().map(|(word, _)| *word)
     }
@@ -93,4 +100,8 @@ pub(crate) fn parse_network(text: &str) -> Result<Ipv4Net, InvalidValue> {
         ));
     }
     Ok(network)
+}
+
+pub(crate) fn cover_all_addresses(networks: impl Iterator<Item = Ipv4Net>) -> bool {
+    Ipv4Net::aggregate(&networks.collect()).iter().any(|network| network.prefix_len() == 0)
 }

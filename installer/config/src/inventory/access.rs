@@ -9,9 +9,8 @@ use serde::Deserialize;
 
 use super::PathBase;
 use super::path::{LocalPath, resolve};
-use crate::client::{Client, parse_network};
-use model::VarName;
-use model::diagnostic::{Document, InvalidValue, Place, Spanned};
+use crate::client::{Client, cover_all_addresses, parse_network};
+use model::diagnostic::{Diagnostic, Document, InvalidValue, Place, Spanned};
 
 /// Access to the services of the cluster: networks and credentials.
 #[derive(Debug, Clone, Default)]
@@ -29,14 +28,28 @@ pub struct Firewall {
     pub kind: FirewallKind,
     /// The networks of `from`.
     pub operators: Vec<Ipv4Net>,
+    /// The location of the widest network of `from`.
+    pub(crate) operators_place: Option<Place>,
     /// Additional clients, by the variable of the port.
-    pub clients: BTreeMap<Spanned<VarName>, Vec<Spanned<Client>>>,
+    pub clients: BTreeMap<Spanned<String>, Vec<Spanned<Client>>>,
+}
+
+impl Firewall {
+    /// Returns a warning if `from` covers all addresses and no firewall of the site is declared.
+    pub fn open_to_everyone(&self) -> Option<Diagnostic> {
+        let is_open =
+            self.kind != FirewallKind::External && cover_all_addresses(self.operators.iter().copied());
+        let place = self.operators_place.as_ref().filter(|_| is_open)?;
+        let message =
+            "`from` admits every address, and whoever reaches an agent's port can run commands as root";
+        Some(Diagnostic::new(place, message).help("list only the operators' networks in `[access] from`"))
+    }
 }
 
 /// What protects the cluster's ports.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
-#[schemars(extend("default" = "host"))]
+#[schemars(extend("default" = "host", "examples" = ["nftables"]))]
 pub enum FirewallKind {
     /// The host's firewalld. `plan` and `verify` warn if it is not running.
     #[default]
@@ -58,11 +71,11 @@ pub(super) struct AccessTable {
     /// alone admits them to all ports.
     #[serde(default)]
     #[schemars(extend("examples" = [["10.0.0.0/8"]]))]
-    from: Vec<Network>,
+    from: Vec<Spanned<Network>>,
     /// Additional clients of single ports, by the port's variable: networks, roles, or `tasks`.
     #[serde(default)]
     #[schemars(extend("examples" = [{ "marathon_port": ["10.0.5.0/24", "tasks"] }]))]
-    clients: BTreeMap<Spanned<VarName>, Vec<Spanned<Client>>>,
+    clients: BTreeMap<Spanned<String>, Vec<Spanned<Client>>>,
     /// The file with the roles' secret variables, relative to the inventory. `plan` and `apply` add missing secrets to
     /// the file. Without this key, services require no credentials.
     #[schemars(extend("examples" = ["secrets.toml"]))]
@@ -72,9 +85,11 @@ pub(super) struct AccessTable {
 impl AccessTable {
     /// Converts the `[access]` table to an `Access`, and resolves the path of the secrets file.
     pub(super) fn check(self, base: &PathBase, document: &mut Document) -> Access {
-        let operators = self.from.into_iter().map(|network| network.0).collect();
+        let widest = self.from.iter().min_by_key(|network| network.value.0.prefix_len());
+        let operators_place = widest.map(|network| network.place.clone());
+        let operators = self.from.iter().map(|network| network.value.0).collect();
         Access {
-            firewall: Firewall { kind: self.firewall, operators, clients: self.clients },
+            firewall: Firewall { kind: self.firewall, operators, operators_place, clients: self.clients },
             secrets_place: self.secrets.as_ref().map(|path| path.place.clone()),
             secrets: self.secrets.map(|path| resolve(path, base, document).value),
         }

@@ -7,32 +7,29 @@ use ipnet::Ipv4Net;
 use serde_json::Value as Json;
 
 use super::{Cluster, ClusterHost};
+use crate::as_number;
 use model::diagnostic::{Diagnostic, Diagnostics, few};
 use model::{HostName, VarName};
 
 const ROLE: &str = "calico-node";
-const AS_NUMBER: &str = "calico_bgp_as";
 const MESH: &str = "calico_bgp_mesh";
 const PEERS: &str = "calico_bgp_peers";
+const TUNNEL: &str = "ip_pool_ipip";
+const NAT: &str = "ip_pool_nat_outgoing";
 
 /// Every host that joins a mesh reconfigures BIRD on all others, and the sessions grow quadratically.
 const LARGEST_MESH: usize = 100;
 
-/// RFC 7607, RFC 6793 and RFC 7300.
-const RESERVED_NUMBERS: [u32; 4] = [0, 23456, 65535, u32::MAX];
-
-const NUMBER_HELP: &str =
-    "use an integer from 1 to 4294967294, except 23456 and 65535; 64512 to 65534 are for private use";
-
 pub(super) fn check(cluster: &Cluster, diagnostics: &mut Diagnostics, notes: &mut Diagnostics) {
     let nodes: Vec<&ClusterHost> = cluster.with_role(ROLE).collect();
     let addresses = nodes.iter().map(|node| (node.interface(), &node.name)).collect();
-    for node in &nodes {
+    for node in nodes.chunk_by(|one, other| one.is_written_like(other)).map(|alike| alike[0]) {
         diagnostics.extend(invalid_number(cluster, node));
         for (address, number) in peers(node) {
             diagnostics.extend(invalid_peer(cluster, node, &addresses, address, number));
         }
     }
+    notes.extend(tunnel_without_nat(cluster, &nodes));
     match nodes.first().and_then(|node| node.vars.get(MESH)) {
         Some(Json::Bool(false)) => diagnostics.extend(isolated(cluster, &nodes)),
         _ => notes.extend(large_mesh(&nodes)),
@@ -48,15 +45,24 @@ fn peers(node: &ClusterHost) -> impl Iterator<Item = (&str, &str)> {
     entries.filter_map(|(address, number)| Some((address.as_str(), number.as_str()?)))
 }
 
-/// Accepts only the spelling that BIRD prints, since sessions are matched by it.
-fn is_as_number(text: &str) -> bool {
-    text.parse::<u32>().is_ok_and(|number| !RESERVED_NUMBERS.contains(&number) && number.to_string() == text)
+fn number_help(text: &str) -> String {
+    match as_number::meant(text) {
+        Some(number) => format!("write {number}"),
+        None => {
+            "use an integer from 1 to 4294967294, except 23456 and 65535; 64512 to 65534 are for private use"
+                .to_owned()
+        }
+    }
 }
 
 fn invalid_number(cluster: &Cluster, node: &ClusterHost) -> Option<Diagnostic> {
-    let number = node.vars.get(AS_NUMBER).map(Json::to_string).filter(|number| !is_as_number(number))?;
-    let place = &node.written(cluster, variable(cluster, AS_NUMBER)?)?.place;
-    Some(Diagnostic::new(place, format!("`{number}` is not a valid AS number")).help(NUMBER_HELP))
+    let number = node
+        .vars
+        .get(as_number::VARIABLE)
+        .map(Json::to_string)
+        .filter(|number| !as_number::is_valid(number))?;
+    let place = &node.written(cluster, variable(cluster, as_number::VARIABLE)?)?.place;
+    Some(Diagnostic::new(place, format!("`{number}` is not a valid AS number")).help(number_help(&number)))
 }
 
 fn invalid_peer(
@@ -66,8 +72,11 @@ fn invalid_peer(
     key: &str,
     number: &str,
 ) -> Option<Diagnostic> {
-    let place = node.place_of(cluster, variable(cluster, PEERS)?, key)?;
-    let error = |message: String, help: &str| Some(Diagnostic::new(place, message).help(help));
+    // Finding the place takes a pass over all peers.
+    let error = |message: String, help: &str| {
+        let place = node.place_of(cluster, variable(cluster, PEERS)?, key)?;
+        Some(Diagnostic::new(place, message).help(help))
+    };
     let is_unicast = |address: &Ipv4Addr| matches!(address.octets()[0], 1..=126 | 128..=223);
     let Some(address) = key.parse().ok().filter(is_unicast) else {
         return error(
@@ -75,8 +84,8 @@ fn invalid_peer(
             "write the peer's address and its AS number: `{ \"10.0.1.1\" = 65001 }`",
         );
     };
-    if !is_as_number(number) {
-        return error(format!("`{number}` is not a valid AS number"), NUMBER_HELP);
+    if !as_number::is_valid(number) {
+        return error(format!("`{number}` is not a valid AS number"), &number_help(number));
     }
     if let Some(name) = nodes.get(&IpAddr::V4(address)) {
         return error(
@@ -97,6 +106,12 @@ fn invalid_peer(
 fn isolated(cluster: &Cluster, nodes: &[&ClusterHost]) -> Option<Diagnostic> {
     let isolated: Vec<_> = nodes.iter().filter(|node| peers(node).next().is_none()).collect();
     let place = &isolated.first()?.written(cluster, variable(cluster, MESH)?)?.place;
+    // An invalid table has been reported, and counts as empty.
+    let declared = cluster.roles.variable(PEERS)?;
+    let mut tables = isolated.first()?.all_written(cluster, variable(cluster, PEERS)?);
+    if tables.any(|table| !declared.is_removed_by(table) && declared.check(PEERS, table).is_err()) {
+        return None;
+    }
     let names = few(isolated.iter().map(|node| &node.name));
     let error =
         Diagnostic::new(place, format!("the BGP mesh is off, but these hosts have no peers: {names}"));
@@ -111,4 +126,17 @@ fn large_mesh(nodes: &[&ClusterHost]) -> Option<Diagnostic> {
         "declare route reflectors in `{PEERS}`, and set `{MESH} = false`: \
          docs/routing.md#routers-and-route-reflectors"
     )))
+}
+
+/// A task's packet to another node's own address leaves outside the tunnel, but that node's route back is the tunnel.
+fn tunnel_without_nat(cluster: &Cluster, nodes: &[&ClusterHost]) -> Option<Diagnostic> {
+    let [node, _, ..] = nodes else { return None };
+    let written = |name| node.written(cluster, variable(cluster, name)?);
+    if node.vars.get(TUNNEL) != Some(&Json::Bool(true)) || written(NAT).is_some() {
+        return None;
+    }
+    let message = "with IP-in-IP and without NAT, tasks cannot reach services on other agents' own addresses where \
+                   `rp_filter` is 1, as on Enterprise Linux";
+    let help = format!("set `{NAT} = true`, or `false` to accept this");
+    Some(Diagnostic::new(&written(TUNNEL)?.place, message).help(help))
 }

@@ -37,6 +37,8 @@ pub struct HostContext<'a> {
     pub name: &'a HostName,
     /// The host's name up to the first dot.
     pub short_name: &'a str,
+    /// The name or address under which Mesos and Marathon list the host's agent.
+    pub agent_name: &'a str,
     /// The host's IPv4 address, which other hosts connect to.
     pub address: IpAddr,
     /// The address that the host's services listen on: `address` by default, otherwise an interface address or 0.0.0.0.
@@ -74,6 +76,7 @@ impl<'a> HostContext<'a> {
         Self {
             name: &host.name,
             short_name: host.name.as_str().split('.').next().unwrap_or_default(),
+            agent_name: &host.agent_name,
             address: host.address,
             listen: host.listen,
             interface: host.interface(),

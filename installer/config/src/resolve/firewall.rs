@@ -7,12 +7,12 @@ use ipnet::Ipv4Net;
 use serde_json::Value as Json;
 
 use super::{Cluster, ClusterHost};
-use crate::client::{Client, parse_network};
+use crate::client::{Client, cover_all_addresses, parse_network};
 use crate::desired::firewall::{Addresses, ROLE};
 use crate::inventory::FirewallKind;
 use crate::roles::{Audience, PortRef, Protocol, Role, RolePort, VarKind, Where};
 use model::diagnostic::{Diagnostic, Diagnostics, Spanned};
-use model::{HostName, PortRange, RoleName, VarName};
+use model::{HostName, PortRange, RoleName};
 
 /// The roles that hosts have lost in the inventory, but still run. The firewall honours them until they have stopped.
 pub type LeavingRoles = BTreeMap<HostName, BTreeSet<RoleName>>;
@@ -145,7 +145,7 @@ impl Cluster {
     }
 
     /// The networks among the port's clients, other than those of the operators.
-    pub(crate) fn client_networks(&self, host: &ClusterHost, port: &RolePort) -> Vec<Ipv4Net> {
+    pub fn client_networks(&self, host: &ClusterHost, port: &RolePort) -> Vec<Ipv4Net> {
         let of_client = |client: &Client| match client {
             Client::Network(network) => vec![*network],
             Client::Var(name) => match host.vars.get(name) {
@@ -179,14 +179,15 @@ impl Cluster {
 
     /// The port's clients in its role file and in the inventory.
     fn clients<'a>(&'a self, port: &'a RolePort) -> impl Iterator<Item = &'a Client> {
-        let added = self.firewall.clients.iter().filter(move |(name, _)| variable(port) == Some(&name.value));
+        let added =
+            self.firewall.clients.iter().filter(move |(name, _)| variable(port) == Some(name.as_str()));
         port.clients.iter().chain(added.map(|(_, clients)| clients)).flatten().map(|client| &client.value)
     }
 }
 
-fn variable(port: &RolePort) -> Option<&VarName> {
+fn variable(port: &RolePort) -> Option<&str> {
     match &port.port.value {
-        PortRef::Var(name) => Some(name),
+        PortRef::Var(name) => Some(name.as_str()),
         PortRef::Number(_) | PortRef::Range(_) => None,
     }
 }
@@ -194,14 +195,9 @@ fn variable(port: &RolePort) -> Option<&VarName> {
 /// Checks the names in all lists of clients, and that the firewall cannot lock the operator out.
 pub(super) fn check(cluster: &Cluster, diagnostics: &mut Diagnostics) {
     let ports = || cluster.roles.iter().flat_map(|role| role.all_ports());
-    let known: BTreeSet<&str> = ports().filter_map(variable).map(VarName::as_str).collect();
+    let known: BTreeSet<&str> = ports().filter_map(variable).collect();
     for name in cluster.firewall.clients.keys().filter(|name| !known.contains(name.as_str())) {
-        diagnostics.push(Diagnostic::unknown(
-            &name.place,
-            "port variable",
-            name.as_str(),
-            known.iter().copied(),
-        ));
+        diagnostics.push(unknown_port(cluster, name, &known));
     }
     let lists = ports().filter_map(|port| port.clients.as_ref()).chain(cluster.firewall.clients.values());
     diagnostics.extend(lists.flatten().filter_map(|client| unknown_client(cluster, client)));
@@ -214,6 +210,39 @@ pub(super) fn check(cluster: &Cluster, diagnostics: &mut Diagnostics) {
             ),
         }
     }));
+}
+
+/// Notes about access settings that protect nothing.
+pub(super) fn notes(cluster: &Cluster) -> Vec<Diagnostic> {
+    let mut notes = Vec::from_iter(cluster.firewall.open_to_everyone());
+    for (name, clients) in &cluster.firewall.clients {
+        let mut ports = cluster.roles.iter().flat_map(|role| role.all_ports());
+        let is_public = ports.any(|port| variable(port) == Some(name.as_str()) && cluster.is_public(port));
+        if is_public && clients.iter().any(|client| client.value != Client::Everyone) {
+            let message = format!("`{}` stays open to everyone: this list only adds clients", name.value);
+            notes.push(
+                Diagnostic::new(&name.place, message)
+                    .help("remove the list, and restrict the port in your own firewall"),
+            );
+        } else if cover_all_addresses(clients.iter().filter_map(|client| client.network())) {
+            let message = format!("`{}` is open to every address", name.value);
+            notes.push(
+                Diagnostic::new(&name.place, message)
+                    .help("list only the clients' networks, or write \"everyone\" if that is intended"),
+            );
+        }
+    }
+    notes
+}
+
+fn unknown_port(cluster: &Cluster, name: &Spanned<String>, known: &BTreeSet<&str>) -> Diagnostic {
+    let error = Diagnostic::unknown(&name.place, "port variable", name.as_str(), known.iter().copied());
+    let Ok(number) = name.parse::<u16>() else { return error };
+    let mut ports = cluster.hosts.iter().flat_map(|host| cluster.ports_of(host));
+    match ports.find_map(|(ports, _, port)| variable(port).filter(|_| ports.has(number))) {
+        Some(variable) => error.help(format!("write the port's variable, `{variable}`")),
+        None => error,
+    }
 }
 
 fn unknown_client(cluster: &Cluster, client: &Spanned<Client>) -> Option<Diagnostic> {

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use ipnet::Ipv4Net;
 
 use super::{
-    Cluster, ClusterHost, Exports, WrittenVars, check, conflicts, ensemble, exports, external, firewall,
-    mirrors, policy, vars,
+    Cluster, ClusterHost, Exports, WrittenVars, agent_names, check, conflicts, ensemble, exports, external,
+    firewall, mirrors, policy, vars,
 };
 use crate::desired::firewall::{PACKAGE, ROLE};
 use crate::inventory::{FirewallKind, Host, Inventory, Tls};
@@ -36,6 +36,7 @@ impl Resolved {
             .iter()
             .map(|host| ClusterHost {
                 name: host.name.clone(),
+                agent_name: host.name.to_string(),
                 address: host.address,
                 listen: host.listen.unwrap_or(host.address),
                 groups: host.groups.clone(),
@@ -77,6 +78,7 @@ impl Resolved {
             shared: Vec::new(),
             drafts: crate::drafts::Drafts::default(),
             places: hosts.iter().zip(0..).map(|(host, place)| (host.name.clone(), place)).collect(),
+            agent_names: BTreeMap::new(),
             hosts,
             roles,
             ensembles,
@@ -99,6 +101,7 @@ impl Resolved {
             former_roles: BTreeMap::new(),
             leaving_roles: BTreeMap::new(),
         };
+        agent_names::assign(&mut cluster, &mut diagnostics);
         if cluster.has_nftables() {
             cluster.provided.extend(PACKAGE.parse().ok());
         }
@@ -109,6 +112,7 @@ impl Resolved {
         check::packages(&cluster, inventory, &mut diagnostics);
         external::check(&cluster, inventory, &mut diagnostics);
         firewall::check(&cluster, &mut diagnostics);
+        cluster.notes.extend(firewall::notes(&cluster));
         cluster.mirrors = mirrors::find(&cluster, inventory, &mut diagnostics);
         diagnostics.extend(exports::check(&cluster.roles));
         diagnostics.extend(conflicts::unknown_names(&cluster.roles));

@@ -1,6 +1,7 @@
 //! Combines inventory and roles: the roles of each host, the values of all variables, and everything derived from all
 //! hosts together, such as ensembles and connection strings.
 
+mod agent_names;
 mod bgp;
 mod check;
 mod collisions;
@@ -107,6 +108,8 @@ pub struct Cluster {
     pub hosts: Vec<ClusterHost>,
     /// The index of each host in `hosts`, by name.
     pub places: BTreeMap<HostName, usize>,
+    /// The hosts whose agents announce another name, by that name.
+    pub(crate) agent_names: BTreeMap<String, HostName>,
     /// The definitions of all roles, whether or not any host has them.
     pub roles: Arc<Catalogue>,
     /// The ensembles, by role.
@@ -148,6 +151,8 @@ pub struct Cluster {
 #[derive(Debug, Clone)]
 pub struct ClusterHost {
     pub name: HostName,
+    /// The name or address under which Mesos and Marathon list the host's agent.
+    pub agent_name: String,
     /// The host's address, which other hosts connect to.
     pub address: IpAddr,
     /// The address that the host's services listen on: an interface address or 0.0.0.0.

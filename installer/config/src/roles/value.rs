@@ -7,6 +7,7 @@ use model::{HostPath, PortRange};
 
 use super::accepts::parse_loose_bool;
 use super::{SettingKind, VarKind, Variable};
+use crate::as_number;
 use crate::inventory::Offer;
 
 impl Variable {
@@ -229,6 +230,10 @@ impl Variable {
         let Kind::String(text) = &value.kind else { return None };
         let text = text.trim();
         let is_meant = match self.kind {
+            VarKind::Integer if name == as_number::VARIABLE => {
+                return as_number::meant(text)
+                    .map(|number| format!("write `{name} = {number}`, without quotes"));
+            }
             VarKind::Integer | VarKind::Port => text.parse::<i64>().is_ok(),
             VarKind::Bool => {
                 return parse_loose_bool(text).map(|flag| format!("write `{name} = {flag}`, without quotes"));
@@ -383,6 +388,10 @@ impl Variable {
             return Ok(());
         }
         let help = match (least, most) {
+            (least, i64::MAX) if self.kind == VarKind::Duration => format!("use \"{least}s\" or more"),
+            (least, most) if self.kind == VarKind::Duration => {
+                format!("use a value from \"{least}s\" to \"{most}s\"")
+            }
             (least, i64::MAX) => format!("use {least} or more"),
             (i64::MIN, most) => format!("use {most} or less"),
             (least, most) if least == most => format!("remove the key: the only allowed value is {least}"),
@@ -473,6 +482,9 @@ fn key(key: &Spanned<String>) -> Result<String, Diagnostics> {
     if let Some(switch) = key.strip_prefix('?').filter(|switch| switch.chars().all(allowed)) {
         let (name, value) = switch.strip_prefix("no-").map_or((switch, true), |name| (name, false));
         return Err(diagnostic.help(format!("write `{name} = {value}`")).into());
+    }
+    if let Ok(network) = key.parse::<ipnet::Ipv4Net>() {
+        return Err(diagnostic.help(format!("write a plain address: \"{}\"", network.addr())).into());
     }
     let bare = key.trim_start_matches('-');
     Err(diagnostic
