@@ -25,6 +25,7 @@ impl Mission for Converge<'_> {
             can_be_strict: true,
             can_be_taken_back: true,
             finishes_interrupted_runs: true,
+            tests_task_paths: true,
             ..Switches::default()
         }
     }

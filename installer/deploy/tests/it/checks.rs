@@ -13,6 +13,7 @@ mod policy_host;
 mod replacing;
 mod site;
 mod software;
+mod source_address;
 mod team;
 mod transaction;
 

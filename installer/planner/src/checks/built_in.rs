@@ -4,7 +4,7 @@ use super::Command::{self, Apply, Reboot, Reset, Restore, Rollback, Status, Veri
 use super::{
     Check, Input, Problem, clock, data_space, downgrade, firewall, flags, frameworks, host, identity, images,
     left_out, membership, mounts, moved_data, other_clusters, peers, policy, ports, remaining, restore,
-    secrets, security, tls, transaction, unit_files, update,
+    secrets, security, source_address, tls, transaction, unit_files, update,
 };
 use facts::finding::{Finding, Level};
 
@@ -449,6 +449,27 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         level: Level::Failed,
         commands: &[Apply, Restore],
         judge: Judge::Answers(firewall::left_out),
+    },
+    BuiltIn {
+        name: "source-address",
+        about: "with the nftables firewall, every host connects to the others from its `address`",
+        looks_at: "each host's routes to the services that it uses",
+        why: "the firewall would cut the host off",
+        remedy: "set `src` on the host's routes, or change its `address`",
+        level: Level::Failed,
+        commands: &[Apply, Restore],
+        judge: Judge::Answers(source_address::rejected),
+    },
+    BuiltIn {
+        name: services::task_path::CHECK.name,
+        about: "tasks with their own addresses can start on an agent that is new or gets new firewall rules (tested \
+             after the changes, so the host fails instead)",
+        looks_at: "connections from a short-lived Calico endpoint to the agent and its name server",
+        why: "a site's firewall or kernel settings can cut tasks off while all services are healthy",
+        remedy: "run the command that the check prints, and make its change permanent",
+        level: Level::Excluded,
+        commands: &[Apply],
+        judge: Judge::Engine,
     },
     BuiltIn {
         name: "names",

@@ -36,6 +36,7 @@ mod requirements;
 mod restore;
 mod secrets;
 mod security;
+mod source_address;
 mod tls;
 mod transaction;
 mod unit_files;

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use super::{Input, Problem, Subject, firewall, membership, transaction};
+use super::{Input, Problem, Subject, firewall, membership, source_address, transaction};
 use crate::plan::{Action, Step};
 use config::desired::{Opening, SystemSetting};
 use config::resolve::{Cluster, ClusterHost, Ensemble};
@@ -86,9 +86,11 @@ impl<'a> Surroundings<'a> {
         let next = (own + 1..hosts.len()).chain(0..own).take(PEERS);
         let names = next.map(|place| Question::Resolve(hosts[place].name.to_string()));
         let packages = transaction::question(subject);
+        let targets = ports.iter().map(|(address, _)| address.as_str());
+        let routes = source_address::question(self.cluster, subject.host, targets);
         let ports = ports.into_iter().map(|(address, port)| Question::Connect { address, port });
         let removed = self.removed.get(&subject.host.name).into_iter().flatten().cloned();
-        names.chain(ports).chain(packages).chain(removed).collect()
+        names.chain(ports).chain(packages).chain(removed).chain(routes).collect()
     }
 }
 
