@@ -11,6 +11,7 @@ mod firewalld;
 mod forwarding;
 mod journal;
 mod keep_id;
+mod leaked_addresses;
 mod locale;
 mod marathon;
 mod programs;

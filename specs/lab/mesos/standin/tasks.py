@@ -352,6 +352,8 @@ class Tasks(dict):
                 self.network.clear(task.record["container"])
             except Failure as failure:
                 logging.warning("Clearing up after %s: %s", task.id, failure)
+                if self.get(task.id) is task:
+                    return run("touch", f"{task.folder}/executor.sentinel")
         shutil.rmtree(task.folder, ignore_errors=True)
 
     def report(self):
