@@ -131,7 +131,7 @@ impl Step {
     }
 
     /// The file that this step writes or removes.
-    pub(crate) fn file(&self) -> Option<&HostPath> {
+    pub fn file(&self) -> Option<&HostPath> {
         match &self.action {
             Action::WriteFile(file) => Some(&file.path),
             Action::RemoveFile(file) => Some(&file.path),
