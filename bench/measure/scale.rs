@@ -170,7 +170,7 @@ fn stages(inventory: &Utf8Path) -> Result<(), Failure> {
         answers: None,
     });
     let input = Input { cluster: &cluster, hosts: subjects.collect(), missing: Vec::new() };
-    let findings = checks::run(&input, &Default::default());
+    let findings = checks::run(&input, checks::Command::Apply, &Default::default());
     stage("checks")?;
     let pending: usize = plans.iter().map(plan::HostPlan::changes).sum();
     if pending > 0 || findings.iter().any(|finding| finding.level >= Level::Excluded) {

@@ -49,6 +49,11 @@ def offline(figures):
     for what in ("validate", "render", "plan"):
         yield Target(f"{what}, {figures['hosts']:,} hosts", "s", 2, figures["runs"][what]["seconds"])
         yield Target(f"{what}, {figures['hosts']:,} hosts", "MB", 500, megabytes(figures["runs"][what]))
+    if init := figures.get("init"):
+        for what, run in init["with"].items():
+            for key, unit in (("seconds", "time"), ("memory", "memory")):
+                yield Target(f"{what}, `init`'s {init['agents']:,} agents", f"× the {unit} without `task-dns`", 1.5,
+                             run[key] / init["without"][what][key])
     yield Target("judging 10,000 tasks", "s", 1, figures["runs"]["tasks"]["seconds"])
     yield Target("judging 10,000 tasks", "MB", 100, megabytes(figures["runs"]["tasks"]))
 

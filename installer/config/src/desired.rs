@@ -53,7 +53,7 @@ pub struct DesiredHost {
     /// The blocks of lines that the tool manages inside shared files such as `/etc/hosts`, by file path.
     pub blocks: BTreeMap<HostPath, ManagedBlock>,
     /// Settings of the operating system, in the order in which they are applied.
-    pub system: Vec<SystemSetting>,
+    pub system: Interned<Vec<SystemSetting>>,
     /// Flag directories, in which a program reads every file as an option.
     pub flag_folders: Interned<Vec<FlagDirectory>>,
     /// The "facts" to gather: values that scripts print on the host. The host's roles provide the scripts, and the

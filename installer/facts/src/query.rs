@@ -89,7 +89,7 @@ impl FactsQuery {
                 .iter()
                 .map(|(path, block)| (path.clone(), block.content.clone()))
                 .collect(),
-            system: Some((desired.address, desired.system.clone())),
+            system: Some((desired.address, desired.system.to_vec())),
             probes: desired.units.iter().flat_map(|unit| unit.health.iter().cloned()).collect(),
             settings: desired.units.iter().flat_map(|unit| unit.settings.iter().cloned()).collect(),
             flag_folders: desired.flag_folders.iter().map(|directory| directory.path.clone()).collect(),

@@ -204,7 +204,7 @@ mod tests {
             policy: None,
             address: [10, 0, 0, 1].into(),
             blocks: BTreeMap::new(),
-            system: Vec::new(),
+            system: Default::default(),
             flag_folders: Vec::new().into(),
             facts: Default::default(),
             looked_at: Vec::new(),

@@ -22,6 +22,11 @@ impl Text {
         *self.0.digest.get_or_init(|| Digest::of(self.0.text.as_bytes()))
     }
 
+    /// Whether one text is a clone of the other, and not merely equal to it.
+    pub fn is_shared_with(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+
     /// Returns a shared handle to the string, without the cached digest.
     pub fn shared(&self) -> Arc<str> {
         Arc::clone(&self.0.text)
@@ -56,7 +61,7 @@ impl From<Text> for String {
 
 impl PartialEq for Text {
     fn eq(&self, other: &Self) -> bool {
-        Arc::ptr_eq(&self.0, &other.0) || **self == **other
+        self.is_shared_with(other) || **self == **other
     }
 }
 

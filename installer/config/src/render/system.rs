@@ -1,6 +1,6 @@
 //! Combines the operating system settings of all roles of a host.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::sync::Arc;
 
@@ -14,8 +14,9 @@ use model::{HostPath, RoleName, VarName};
 pub(super) fn settings(cluster: &Cluster, host: &ClusterHost, roles: &[&Role]) -> Vec<SystemSetting> {
     let is_on = |name: &VarName| host.vars.get(name).and_then(serde_json::Value::as_bool) == Some(true);
     let mut settings: Vec<SystemSetting> = Vec::new();
+    let mut known = BTreeSet::new();
     let mut add = |setting: SystemSetting| {
-        if !settings.contains(&setting) {
+        if known.insert(setting.clone()) {
             settings.push(setting);
         }
     };

@@ -478,8 +478,10 @@ fn hosts_of_one_kind_are_rendered_like_single_ones() {
     let inventory = r#"
         cluster = { name = "t", release = "lab", containerizers = ["mesos", "docker"] }
         access = { from = ["192.168.7.0/24"] }
+        vars = { ip_pool_ipip = true }
         hosts = [
             { name = "m{1..3}", address = "10.0.0.{1..3}", roles = ["master"] },
+            { name = "n{1..8}", address = "10.0.0.{61..68}", roles = ["agent", "task-dns"] },
             { name = "a{1..4}", address = "10.0.0.{11..14}", roles = ["agent"], attributes = { rack = "a" } },
             { name = "b{1..3}", address = "10.0.0.{21..23}", roles = ["agent"], attributes = { rack = "{b,c,b}" } },
             { name = "c{1..2}", address = "10.0.0.{31..32}", roles = ["agent"], containerizers = ["mesos"] },
@@ -506,6 +508,27 @@ fn hosts_of_one_kind_are_rendered_like_single_ones() {
         let apart = render::render(&cluster, &templates).unwrap();
         for (one, other) in shared.iter().zip(&apart) {
             assert_eq!(one, other, "{}", one.host);
+        }
+    }
+}
+
+#[test]
+fn only_two_agents_are_rendered_in_full_whatever_their_roles_and_routing() {
+    for vars in ["", "ip_pool_ipip = true", "calico_bgp_peers = { '10.9.0.1' = 65001 }"] {
+        let inventory = format!(
+            "cluster = {{ name = 't', release = '0.28', containerizers = ['mesos', 'docker'] }}
+            access = {{ firewall = 'nftables', clients.mesos_agent_port = ['10.8.0.1'] }}
+            vars = {{ {vars} }}
+            hosts = [
+                {{ name = 'm', address = '10.0.0.1', roles = ['master'] }},
+                {{ name = 'a{{1..9}}', address = '10.0.1.{{1..9}}', roles = ['agent', 'task-dns', 'task-logs'] }},
+            ]"
+        );
+        let hosts = testkit::fixtures::rendered(&inventory, &Data::built_in()).unwrap();
+        // The first agent also applies the cluster's settings, so the second one is the original.
+        for copy in &hosts[3..] {
+            assert!(Arc::ptr_eq(&copy.scripts, &hosts[2].scripts), "{vars}: {}", copy.host);
+            assert_eq!(copy.system.as_ptr(), hosts[2].system.as_ptr(), "the lists of clients are shared");
         }
     }
 }

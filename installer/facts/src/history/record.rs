@@ -167,7 +167,7 @@ impl Record {
                 .map(|(path, file)| (path.clone(), ManagedFile::clone(file)))
                 .collect(),
             blocks: desired.blocks.clone(),
-            system: desired.system.clone(),
+            system: desired.system.to_vec(),
             units: desired.units.iter().map(unit).collect(),
             settings: settings.map(|setting| (setting.name.clone(), setting.wanted.clone())).collect(),
             policy: match &desired.policy {
@@ -344,7 +344,7 @@ impl Record {
             packages: ours.chain(self.provided.iter().map(|name| package(name, true))).collect(),
             files: files.into_iter().map(|(path, file)| (path, Arc::new(file))).collect(),
             blocks: self.blocks,
-            system: self.system,
+            system: self.system.into(),
             units: units?,
             // Do not use package mirrors for a rollback. They serve the packages of the current inventory, not those of
             // earlier runs.

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use super::Work;
-use crate::desired::{DesiredHost, Text};
+use crate::desired::{DesiredHost, Probe, Text};
 use crate::render::context::Item;
 use crate::render::templates::RoleTemplate;
 use crate::resolve::ClusterHost;
@@ -39,7 +39,16 @@ pub(super) enum Own<'a> {
         item: Option<Item<'a>>,
         is_empty: bool,
     },
-    /// A script, or the value of a setting.
+    /// The script of a fact or a health check that reads the host's name or addresses. A copy gets its own.
+    Probe {
+        role: &'a Role,
+        name: &'a str,
+        template: &'a RoleTemplate,
+        text: Text,
+        /// `text` with its library functions, as the desired state has it.
+        linked: Text,
+    },
+    /// Any other script, or the value of a setting. Hosts on which it differs are of different kinds.
     Text {
         role: &'a Role,
         name: &'a str,
@@ -90,20 +99,27 @@ impl<'a> Work<'_, 'a> {
         std::mem::swap(self.diagnostics, &mut diagnostics);
         let is_same = kind.own.iter().all(|own| match own {
             Own::Text { role, name, template, text } => self.checked_text(role, name, template) == *text,
-            Own::File { .. } => true,
+            Own::File { .. } | Own::Probe { .. } => true,
         });
         std::mem::swap(self.diagnostics, &mut diagnostics);
         is_same && diagnostics.is_empty()
     }
 
     /// Builds this host's desired state by copying `of`, the state of a similar host, and rendering the host-specific
-    /// files again. Returns `None` if the two hosts differ in more than file contents, or if rendering fails.
+    /// files and probes again. Returns `None` if the two hosts differ in more than their contents, or if rendering fails.
     fn copy(&mut self, of: &DesiredHost, texts: &[Own<'a>]) -> Option<DesiredHost> {
         let mut desired = of.clone();
         desired.host = self.host.name.clone();
         desired.address = self.host.interface();
         let checks = desired.units.iter_mut().flat_map(|unit| &mut unit.health);
         checks.for_each(|check| check.address = desired.address);
+        for own in texts {
+            let Own::Probe { role, name, template, text, linked } = own else { continue };
+            let script = self.checked_text(role, name, template)?;
+            if script != *text {
+                *probe_script(&mut desired, linked)? = self.linked(&script)?;
+            }
+        }
         for own in texts {
             let Own::File { role, file, path, item, is_empty } = own else { continue };
             let template = self.templates.get(&file.template)?;
@@ -120,4 +136,16 @@ impl<'a> Work<'_, 'a> {
         }
         Some(desired)
     }
+}
+
+/// Finds the fact or the health check that holds a clone of `wanted`.
+fn probe_script<'d>(desired: &'d mut DesiredHost, wanted: &Text) -> Option<&'d mut Text> {
+    // Mutable access copies the shared list of facts.
+    if let Some(index) = desired.facts.iter().position(|fact| fact.script.is_shared_with(wanted)) {
+        return Some(&mut desired.facts[index].script);
+    }
+    desired.units.iter_mut().flat_map(|unit| &mut unit.health).find_map(|check| match &mut check.probe {
+        Probe::Script { script, .. } if script.is_shared_with(wanted) => Some(script),
+        _ => None,
+    })
 }

@@ -247,7 +247,7 @@ impl<'a> Work<'_, 'a> {
             holds_packages: self.cluster.holds_packages,
             address: self.host.interface(),
             blocks: std::mem::take(&mut self.blocks),
-            system,
+            system: system.into(),
             flag_folders: roles.iter().flat_map(|role| &role.flag_folders).map(flag_directory).collect(),
             facts: facts.into(),
             looked_at: looked_at.into_iter().cloned().collect(),
@@ -266,12 +266,8 @@ impl<'a> Work<'_, 'a> {
         let mut scripts = BTreeMap::new();
         for role in roles {
             for fact in &role.facts {
-                let script = self.script(role, &fact.script).filter(|script| !script.trim().is_empty());
-                let of = |script: String| HostFact {
-                    name: fact.name.value.clone(),
-                    script: script.into(),
-                    kind: fact.kind,
-                };
+                let script = self.probe(role, &fact.script);
+                let of = |script| HostFact { name: fact.name.value.clone(), script, kind: fact.kind };
                 facts.extend(script.map(of));
             }
             for template in role.command_scripts() {
@@ -341,6 +337,23 @@ impl<'a> Work<'_, 'a> {
     /// Renders a script and adds the library functions that it calls.
     fn script(&mut self, role: &'a Role, name: &'a str) -> Option<String> {
         self.text(role, name).map(|script| self.templates.library.link(&script))
+    }
+
+    /// Renders the script of a fact or a health check; `None` if it is empty.
+    fn probe(&mut self, role: &'a Role, name: &'a str) -> Option<Text> {
+        let template = self.templates.get(name)?;
+        let text = self.checked_text(role, name, template)?;
+        let linked = self.linked(&text);
+        if let Some(linked) = linked.clone().filter(|_| template.reads.host) {
+            self.own.push(Own::Probe { role, name, template, text, linked });
+        } else if self.is_own(&template.reads) {
+            self.own.push(Own::Text { role, name, template, text: Some(text) });
+        }
+        linked
+    }
+
+    fn linked(&self, script: &str) -> Option<Text> {
+        (!script.trim().is_empty()).then(|| self.templates.library.link(script).into())
     }
 
     fn text(&mut self, role: &'a Role, name: &'a str) -> Option<Text> {

@@ -222,8 +222,7 @@ impl<'a> Work<'_, 'a> {
                 Probe::Line { send: send.clone(), contains: contains.clone() }
             }
             RoleHealth::Script { template, contains } => {
-                let script = self.script(role, template).filter(|script| !script.trim().is_empty())?;
-                Probe::Script { script: script.into(), contains: contains.clone() }
+                Probe::Script { script: self.probe(role, template)?, contains: contains.clone() }
             }
         };
         let port = health.port().map_or(Some(0), |port| self.host.ports(port)?.only())?;

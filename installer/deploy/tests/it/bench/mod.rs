@@ -439,7 +439,7 @@ pub(crate) fn desired(name: &str, files: &BTreeMap<u8, u8>, wanted: &[bool]) -> 
         policy: None,
         address: [127, 0, 0, 1].into(),
         blocks: BTreeMap::new(),
-        system: Vec::new(),
+        system: Default::default(),
         flag_folders: Vec::new().into(),
         facts: Default::default(),
         looked_at: Vec::new(),
