@@ -201,7 +201,9 @@ fn load(
     let notes = release.choose_versions(request.sources, request.out)?;
     let release = release.on(&distro);
     release.check_overrides(request.sources)?;
-    for message in notes.into_iter().chain(release.replaced_files(request.sources)) {
+    for message in
+        [notes, release.replaced_files(request.sources), release.unpinned_files(request.sources)].concat()
+    {
         observe(BuildEvent::Note { message });
     }
     Ok((release, distro))

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{BuildError, Release};
-use crate::sources::{Options, Source, SourceRequest, is_here, is_pinned, replacement};
+use crate::sources::{Options, Source, SourceRequest, is_here, is_pinned, replacement, unpinned};
 use model::PackageName;
 use model::diagnostic::Explanation;
 
@@ -42,6 +42,12 @@ impl Release {
     pub fn replaced_files(&self, options: &Options) -> Vec<String> {
         let sources = self.sources(&[]).unwrap_or_default();
         sources.iter().filter_map(|wanted| replacement(wanted, options)).collect()
+    }
+
+    /// Returns a note for each supplied file that neither the release nor the lock file pins.
+    pub(crate) fn unpinned_files(&self, options: &Options) -> Vec<String> {
+        let sources = self.sources(&[]).unwrap_or_default();
+        sources.iter().filter_map(|wanted| unpinned(wanted, options)).collect()
     }
 
     /// Returns the packages to build, and notes about skipped packages. If `named` is not empty, exactly those packages
@@ -188,6 +194,39 @@ mod tests {
         assert_eq!(names(&["a".to_owned()]), ["b", "a"]);
         let error = release.select(&["C".to_owned()]).unwrap_err();
         assert!(error.explanation().to_string().contains("did you mean `c`?"), "{error}");
+    }
+
+    #[test]
+    fn a_supplied_program_must_be_one_and_is_noted_until_it_is_locked() {
+        let data = data::Data::built_in();
+        let release = Release::load(&data, "0.28").unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        let store = camino::Utf8PathBuf::from_path_buf(directory.path().to_owned()).unwrap();
+        for name in ["calicoctl", "calico-mesos", "mesos-dns"] {
+            let mut options = Options {
+                store: store.clone(),
+                overrides: [(name.to_owned(), store.join(name))].into(),
+                versions: BTreeMap::new(),
+                mirrors: Vec::new(),
+                offline: true,
+                lock: crate::sources::Lock::default(),
+                lock_file: store.join("sources.lock"),
+            };
+            let wanted = release.sources(&[name.to_owned()]).unwrap();
+            for (content, is_program) in
+                [("<html>", false), ("", false), ("#!/bin/sh", true), ("\x7fELF", true)]
+            {
+                fs_err::write(store.join(name), content).unwrap();
+                assert_eq!(
+                    crate::sources::obtain(&data, &wanted[0], &options).is_ok(),
+                    is_program,
+                    "{name}: {content}"
+                );
+            }
+            assert!(release.unpinned_files(&options).concat().contains("sources lock --release 0.28"));
+            crate::sources::record(&data, &wanted, &options.clone(), 1, &mut options.lock, &|_| {}).unwrap();
+            assert_eq!(release.unpinned_files(&options), [""; 0]);
+        }
     }
 
     #[test]

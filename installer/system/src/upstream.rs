@@ -19,7 +19,7 @@ const DOWNLOAD: &str = r#"
     zookeeper) top=apache-zookeeper-$2-bin files='lib/a.jar conf/logback.xml LICENSE.txt NOTICE.txt' ;;
     etcd) top=etcd-v$2-linux-amd64 files='etcd etcdctl' ;;
     docker) top=docker files='docker dockerd docker-init docker-proxy containerd containerd-shim-runc-v2 runc' ;;
-    *) echo "placeholder of $1" >file; exit ;;
+    *) printf '#!/bin/sh\n# placeholder of %s\n' "$1" >file; exit ;;
     esac
     for file in $files; do install -D /dev/null "$top/$file"; done
     tar -czf file "$top"

@@ -38,6 +38,6 @@ pub use fetch::fetch;
 pub use file::{Origin, SourceFile};
 pub use lock::{Changed, Lock, LockError, LockOrigin, Locked};
 pub use obtain::{checksum, given_file, is_here, is_pinned, obtain, verify};
-pub(crate) use obtain::{programs, replacement};
+pub(crate) use obtain::{programs, replacement, unpinned};
 pub use record::{NewRecord, Recorded, record};
 pub use source::{Source, SourceRequest, is_file_name};

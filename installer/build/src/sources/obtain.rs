@@ -2,6 +2,7 @@
 //! or upstream.
 
 use std::collections::BTreeSet;
+use std::io::Read as _;
 
 use camino::Utf8Path;
 
@@ -101,6 +102,21 @@ pub(crate) fn replacement(wanted: &SourceRequest<'_>, options: &Options) -> Opti
     })
 }
 
+/// Returns a note if the file passed with `--source` has no digest to be compared with.
+pub(crate) fn unpinned(wanted: &SourceRequest<'_>, options: &Options) -> Option<String> {
+    let SourceRequest { release, package, name, source, .. } = wanted;
+    let path = options.overrides.get(*name)?;
+    // The archive of a whole image is locked on first use.
+    let needs_lock =
+        matches!(source, Source::Download { sha256: None, .. } | Source::Image { path: Some(_), .. });
+    (needs_lock && !is_pinned(source, options)).then(|| {
+        format!(
+            "{path} is not pinned, so a later build would accept any other file. To pin it, run: \
+             calico-mesos-install sources lock --release {release} {package} --source {name}={path}"
+        )
+    })
+}
+
 /// Whether the lock file has a record for the source.
 pub fn is_pinned(source: &Source, options: &Options) -> bool {
     source.lock_key().is_some_and(|key| options.lock.get(&key).is_some())
@@ -150,14 +166,36 @@ impl Context<'_> {
             }
             Source::Itself {} => own_program::obtain(self, data),
             Source::Git { url, commit, exclude, .. } => commit::obtain(self, url, commit, exclude),
-            Source::Download { url, file, .. } => {
-                files::obtain(self, url, checksum(self.wanted, self.options), file.as_deref())
+            Source::Download { url, file, program, .. } => {
+                let obtained =
+                    files::obtain(self, url, checksum(self.wanted, self.options), file.as_deref())?;
+                if *program {
+                    obtained
+                        .files
+                        .iter()
+                        .filter_map(SourceFile::path)
+                        .try_for_each(|path| self.require_program(path))?;
+                }
+                Ok(obtained)
             }
             Source::Given { file, how } => given::obtain(self, file, how),
             Source::Image { image, path, file } => {
                 Image::new(image, path.as_deref(), file.as_deref()).obtain(self)
             }
         }
+    }
+
+    fn require_program(&self, path: &Utf8Path) -> Result<(), SourceError> {
+        let mut start = Vec::new();
+        let read = fs_err::File::open(path).and_then(|file| file.take(4).read_to_end(&mut start));
+        read.map_err(|source| SourceError::io(format!("reading {path}"), source))?;
+        if start == b"\x7fELF" || start.starts_with(b"#!") {
+            return Ok(());
+        }
+        Err(self.wanted.unavailable(Explanation::new(
+            format!("{path} is neither a Linux binary nor a script"),
+            "It may be an error page or an archive. Delete it, and download the program again.",
+        )))
     }
 
     fn debs(&self, packages: &BTreeSet<String>, version_of: Option<&str>) -> Result<Obtained, SourceError> {

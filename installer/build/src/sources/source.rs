@@ -62,6 +62,9 @@ pub enum Source {
         default_sha256: Option<Digest>,
         /// The local file name, if it differs from the end of the URL.
         file: Option<String>,
+        /// Whether the file is installed as a program, so that it must be an ELF binary or a script.
+        #[serde(default)]
+        program: bool,
     },
     /// An image in a registry, or one file inside it. The lock file records the digest of its manifest.
     Image {
