@@ -72,8 +72,11 @@ def open_agent(hostname: str) -> None:
 
 def answer(text: bytes) -> bytes:
     """Returns the plugin's output unchanged, which is empty if it has crashed."""
-    output = subprocess.run([plugin()], input=text, stdout=subprocess.PIPE, check=False).stdout
     call = json.loads(text)
+    if call["command"] == "isolate" and call["args"].get("hostname"):
+        # The plugin names the host's profile after the name that the agent announces, but policy rules use the inventory's.
+        call["args"]["hostname"] = setting("HOSTNAME")
+    output = subprocess.run([plugin()], input=json.dumps(call).encode(), stdout=subprocess.PIPE, check=False).stdout
     if call["command"] == "isolate" and output and not json.loads(output).get("error"):
         raise_loopback(call["args"]["pid"])
         open_agent(call["args"]["hostname"])

@@ -33,7 +33,8 @@ pub(super) fn held(proof: &Proof<'_>, view: &View, master: &Master) -> Vec<Findi
         return Vec::new();
     };
     // Skip inactive agents: Marathon's and Calico's data about them may be stale.
-    let active = master.agents.iter().filter(|agent| agent.active).map(|agent| agent.hostname.as_str());
+    let active =
+        master.agents.iter().filter(|agent| agent.active).map(|agent| inventory_name(proof, &agent.hostname));
     let active: BTreeSet<&str> = active.collect();
     let asked = proof.hosts.iter().map(|asked| asked.host.name.as_str());
     let judged: BTreeSet<&str> = asked.filter(|host| active.contains(host)).collect();
@@ -41,8 +42,11 @@ pub(super) fn held(proof: &Proof<'_>, view: &View, master: &Master) -> Vec<Findi
     let is_own = |address: &Ipv4Addr| {
         declared.site.pool.contains(address) && !declared.site.hosts.contains_key(address)
     };
-    let runs =
-        |task: &&Task| task.is_running() && master.tasks.contains(&task.id) && judged.contains(&*task.host);
+    let runs = |task: &&Task| {
+        task.is_running()
+            && master.tasks.contains(&task.id)
+            && judged.contains(inventory_name(proof, &task.host))
+    };
     let mut holders: BTreeMap<Ipv4Addr, Holders<'_>> = BTreeMap::new();
     for task in view.apps.iter().flat_map(|app| &app.tasks).filter(runs) {
         for address in task.addresses().into_iter().filter(is_own) {
@@ -63,6 +67,11 @@ pub(super) fn held(proof: &Proof<'_>, view: &View, master: &Master) -> Vec<Findi
         findings.push(Finding::proof(HELD, None, true, seen));
     }
     findings
+}
+
+/// The name under which Calico knows an agent that Mesos or Marathon lists.
+fn inventory_name<'a>(proof: &Proof<'a>, agent: &'a str) -> &'a str {
+    proof.cluster.agent(agent).map_or(agent, |host| host.name.as_str())
 }
 
 /// Whether the host name of a Calico endpoint is not in the inventory. Such an endpoint could belong to any agent,
@@ -95,7 +104,10 @@ impl Holders<'_> {
 
     fn unrouted(&self, address: Ipv4Addr, proof: &Proof<'_>, view: &View) -> Option<Finding> {
         let [task] = self.tasks[..] else { return None };
-        let is_routed = self.endpoints.iter().any(|it| it.host == task.host || has_unknown_host(proof, it));
+        let is_routed = self
+            .endpoints
+            .iter()
+            .any(|it| it.host == inventory_name(proof, &task.host) || has_unknown_host(proof, it));
         if is_routed || view.since(task.began()?)? < NEW {
             return None;
         }
@@ -104,7 +116,7 @@ impl Holders<'_> {
             task.id
         );
         let remedy = "The task is unreachable. Kill it; Marathon then restarts it with a new address.";
-        let host = proof.cluster.host(&task.host).map(|host| &host.name);
+        let host = proof.cluster.agent(&task.host).map(|host| &host.name);
         Some(Finding::proof(HELD, host, false, seen).with_remedy(remedy))
     }
 }

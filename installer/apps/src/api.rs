@@ -306,7 +306,7 @@ impl AppState {
         for task in
             self.tasks.iter_mut().filter(|task| task.state.as_ref().is_none_or(|it| it == "TASK_RUNNING"))
         {
-            let agent = cluster.host(&task.host).map(|host| host.address);
+            let agent = cluster.agent(&task.host).map(|host| host.address);
             task.reachable_at = match (self.network, agent) {
                 // Leave out the agent's address: after a Docker task's health check, Mesos reports that address in
                 // place of the task's own.

@@ -58,6 +58,8 @@ pub fn vacate(service: &ServiceOnHost<'_>) -> Option<Arc<dyn Procedure>> {
 
 /// The drain of one Mesos agent: the procedure that moves the agent's tasks to other agents.
 struct Move {
+    /// The name and the address that the inventory has the agent announce.
+    announced: Option<(String, IpAddr)>,
     address: IpAddr,
     unit: UnitName,
     /// Scripts that each print a list of tasks that would be killed by restarting the agent. An empty vector means that
@@ -142,6 +144,9 @@ impl Move {
         let own = &unit.tasks.as_ref()?.listed_by;
         let health = unit.health.first()?;
         Some(Self {
+            announced: cluster
+                .host(desired.host.as_str())
+                .map(|host| (host.agent_name.clone(), host.address)),
             address: health.address,
             unit: unit.name.clone(),
             lists,
@@ -225,7 +230,11 @@ impl Move {
     /// Whether `agent` is the agent being drained. It is enough that either the host name or the address matches,
     /// because this run may be changing one of the two.
     fn is(&self, agent: &Agent) -> bool {
-        agent.hostname == self.access.agent.as_str() || agent.pid.contains(&format!("@{}:", self.address))
+        let matches = |name: &str, address: &IpAddr| {
+            agent.hostname == name || agent.pid.contains(&format!("@{address}:"))
+        };
+        matches(self.access.agent.as_str(), &self.address)
+            || self.announced.as_ref().is_some_and(|(name, address)| matches(name, address))
     }
 
     /// Called on each poll while the drain waits for `apps` to have a ready task on another agent. Reports the wait to

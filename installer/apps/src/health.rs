@@ -97,7 +97,7 @@ pub fn checks(proof: &Proof<'_>) -> Vec<Finding> {
 /// Reports each agent that [`View::probe_agents`] has found unreachable.
 pub fn unreachable_agents(cluster: &Cluster, view: &View) -> Vec<Finding> {
     let finding = |(agent, seen): (&str, String)| {
-        Finding::new(APPLICATIONS, cluster.host(agent).map(|host| &host.name), Level::Failed, seen)
+        Finding::new(APPLICATIONS, cluster.agent(agent).map(|host| &host.name), Level::Failed, seen)
             .with_remedy("Bring the host back before then. Afterwards, volumes need `apps recover`: docs/volumes.md#a-lost-volume")
     };
     view.unreachable_agents().into_iter().map(finding).collect()
@@ -107,7 +107,7 @@ fn tasks_known(proof: &Proof<'_>, view: &View, master: &Master) -> Vec<Finding> 
     let mut unknown_tasks: BTreeMap<_, Vec<(&App, &Task)>> = BTreeMap::new();
     for app in &view.apps {
         for task in view.unknown_tasks(app) {
-            let host = proof.cluster.host(&task.host).map(|host| &host.name);
+            let host = proof.cluster.agent(&task.host).map(|host| &host.name);
             unknown_tasks.entry(host).or_default().push((app, task));
         }
     }
@@ -145,7 +145,7 @@ fn tasks_known(proof: &Proof<'_>, view: &View, master: &Master) -> Vec<Finding> 
 fn containers_known(asked: &Asked<'_>, master: &Master, live: &BTreeSet<&str>) -> Option<Finding> {
     let host = &asked.host.name;
     let tasks = task_names(asked.answer(&containers_question(asked.host, asked.desired)?))?;
-    if tasks.is_empty() || !master.is_active(host.as_str()) {
+    if tasks.is_empty() || !master.is_active(&asked.host.agent_name) {
         return None;
     }
     let strays = few(tasks.iter().filter(|id| !master.tasks.contains(*id) && !live.contains(id.as_str())));
@@ -226,7 +226,7 @@ fn unfinished_recovery(app: &str) -> Finding {
 /// The help texts never suggest deleting data, because the tool cannot know which data is still wanted.
 fn unused_volumes(cluster: &Cluster, view: &View, app: &App) -> Vec<Finding> {
     let finding = |task: &Task, level: Level, state: String, help: String| {
-        let host = cluster.host(&task.host);
+        let host = cluster.agent(&task.host);
         let directories = task.local_volumes.iter().map(|volume| volumes::directory(cluster, host, volume));
         let seen = format!("the task {} {state} {}", task.id, few(directories));
         Finding::new(VOLUMES, host.map(|host| &host.name), level, seen).with_remedy(help)

@@ -92,7 +92,7 @@ fn agents(cluster: &Cluster) -> BTreeMap<ContainerizerName, String> {
     let all: Vec<&ClusterHost> = cluster.with_role("mesos-agent").collect();
     let of = |name: &ContainerizerName| {
         let having = all.iter().filter(|host| host.containerizers.contains(name));
-        let names: Vec<String> = having.map(|host| host.name.as_str().replace('.', "\\.")).collect();
+        let names: Vec<String> = having.map(|host| host.agent_name.replace('.', "\\.")).collect();
         (names.len() < all.len()).then(|| (name.clone(), names.join("|")))
     };
     cluster.containerizers.iter().filter_map(of).collect()

@@ -171,7 +171,7 @@ impl Update<'_> {
             let directories = few(task
                 .local_volumes
                 .iter()
-                .map(|volume| directory(cluster, cluster.host(&task.host), volume)));
+                .map(|volume| directory(cluster, cluster.agent(&task.host), volume)));
             shortened(
                 format!("! the task {} on {} stops; its data stays in {directories}", task.id, task.host),
                 2000,

@@ -95,10 +95,14 @@ impl View {
         let master = Master::elected(of_masters(STATE)).ok();
         // A host that is no longer an agent will not offer its volumes again.
         let has_left = |host: &&ClusterHost| {
-            !host.has("mesos-agent") && master.as_ref().is_some_and(|it| !it.is_active(host.name.as_str()))
+            !host.has("mesos-agent") && master.as_ref().is_some_and(|it| !it.is_active(&host.agent_name))
         };
-        let retired =
-            proof.cluster.hosts.iter().filter(has_left).map(|host| (host.name.to_string(), BTreeSet::new()));
+        let retired = proof
+            .cluster
+            .hosts
+            .iter()
+            .filter(has_left)
+            .map(|host| (host.agent_name.clone(), BTreeSet::new()));
         let volumes =
             of_masters(AGENTS).filter_map(read).flat_map(volumes_on_agents).chain(retired).collect();
         let records = proof

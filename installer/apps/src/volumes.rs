@@ -39,7 +39,7 @@ const ID_SINCE: &str = r#"read -r work </etc/mesos-slave/work_dir && stat -c %Y 
 /// missing. This is slightly more than the 20 s after which a reservation times out.
 const RESERVING: Duration = Duration::from_secs(25);
 
-/// Maps each agent's host name to the IDs of the applications that have persistent volumes on that agent.
+/// Maps each agent's inventory name to the IDs of the applications that have persistent volumes on that agent.
 pub type Owners = BTreeMap<String, BTreeSet<String>>;
 
 /// How a run endangers the volumes of an agent.
@@ -60,11 +60,12 @@ pub enum Threat {
 
 impl View {
     /// Returns, for each agent, the IDs of the applications that have persistent volumes on it.
-    pub fn owners(&self) -> Owners {
+    pub fn owners(&self, cluster: &Cluster) -> Owners {
         let mut owners = Owners::new();
         for app in &self.apps {
             for task in app.tasks.iter().filter(|task| !task.local_volumes.is_empty()) {
-                owners.entry(task.host.clone()).or_default().insert(app.id.clone());
+                let host = cluster.agent(&task.host).map_or(task.host.as_str(), |host| host.name.as_str());
+                owners.entry(host.to_owned()).or_default().insert(app.id.clone());
             }
         }
         owners
@@ -103,7 +104,7 @@ fn owner(id: &str) -> Option<String> {
 pub fn left_by_removal(cluster: &Cluster, app: &Value) -> Vec<String> {
     let of_task = |task: &Task| {
         let directories =
-            task.local_volumes.iter().map(|volume| directory(cluster, cluster.host(&task.host), volume));
+            task.local_volumes.iter().map(|volume| directory(cluster, cluster.agent(&task.host), volume));
         let line =
             |directory| format!("the volume on {} is released; its data stays in {directory}", task.host);
         directories.map(|directory| shortened(line(directory), 500)).collect::<Vec<_>>()

@@ -96,7 +96,7 @@ impl<'a> Session<'a> {
 
     /// The inventory's name for a host that Marathon has listed.
     pub(super) fn host(&self, name: &str) -> Result<&'a HostName, Explanation> {
-        self.cluster.host(name).map(|host| &host.name).ok_or_else(|| {
+        self.cluster.agent(name).map(|host| &host.name).ok_or_else(|| {
             Explanation::new(format!("{name} is not in the inventory"), "Add the host with `roles = []`.")
         })
     }

@@ -150,6 +150,7 @@ fn app(instances: usize, tasks: &[Value]) -> Value {
 fn procedure(tasks: &str, ended: &str) -> Move {
     let masters = vec![Question::Http(HttpRequest::get(HERE, 5050, "/state"))];
     Move {
+        announced: None,
         address: HERE,
         unit: "mesos-slave.service".parse().unwrap(),
         lists: vec![ended.to_owned()],
@@ -370,4 +371,16 @@ fn a_split_ends_only_when_the_agent_has_registered_again() {
     };
     assert_eq!(split(true), Ok(()));
     assert!(matches!(split(false), Err(Stop::Because(why)) if why.message.contains("has not re-registered")));
+}
+
+#[test]
+fn an_agent_behind_nat_is_found_by_what_it_announces() {
+    let drain =
+        Move { announced: Some(("a.example.org".to_owned(), [192, 0, 2, 1].into())), ..procedure("0", "0") };
+    let is = |name: &str, pid: &str| {
+        drain.is(&serde_json::from_value(json!({"hostname": name, "pid": pid})).unwrap())
+    };
+    assert!(is("a.example.org", "slave(1)@192.0.2.9:5051"));
+    assert!(is("a.example.com", "slave(1)@192.0.2.1:5051"));
+    assert!(!is("b.example.org", "slave(1)@192.0.2.9:5051"));
 }

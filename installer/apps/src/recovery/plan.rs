@@ -99,7 +99,7 @@ impl Recovery {
     pub fn describe(&self, cluster: &Cluster) -> Vec<String> {
         let directories = |holder: &Holder| {
             let volumes = holder.volumes.iter().map(|id| Volume { persistence_id: id.clone() });
-            few(volumes.map(|volume| directory(cluster, cluster.host(&holder.host), &volume)))
+            few(volumes.map(|volume| directory(cluster, cluster.agent(&holder.host), &volume)))
         };
         let release = |it: &Holder| {
             format!(

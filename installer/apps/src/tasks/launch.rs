@@ -111,7 +111,7 @@ impl Probes {
         let mut running = self.prepare(hosts);
         let can_start = |task: &&Task| task.agent.is_some() && !running.contains_key(task.name.as_str());
         let tasks: Vec<&Task> = self.tasks.iter().filter(can_start).collect();
-        let apps: Vec<Value> = tasks.iter().filter_map(|task| task.app(&self.ports)).collect();
+        let apps: Vec<Value> = tasks.iter().filter_map(|task| task.app(setup.cluster, &self.ports)).collect();
         setup.marathon().call(hosts, &Call::put_group(GROUP, &apps, false))?;
         // Treat a task that has a host's address as failed, because probes must not send traffic to hosts. A task
         // shares its host's address if the agent has no network module.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::{GROUP, PORT, Running, skip};
+use config::resolve::Cluster;
 use facts::finding::Finding;
 use model::HostName;
 use policy::{Group, Kind};
@@ -45,7 +46,8 @@ impl Task {
 
     /// The Marathon app definition for a probe that responds on these TCP and UDP ports. `None` if the task has no
     /// agent.
-    pub(super) fn app(&self, ports: &BTreeSet<u16>) -> Option<Value> {
+    pub(super) fn app(&self, cluster: &Cluster, ports: &BTreeSet<u16>) -> Option<Value> {
+        let agent = cluster.host(self.agent.as_ref()?.as_str())?;
         let listed: Vec<String> = ports.iter().map(u16::to_string).collect();
         let mut app = json!({
             "id": self.id(),
@@ -54,7 +56,7 @@ impl Task {
             "cpus": 0.05,
             "mem": 32,
             "instances": 1,
-            "constraints": [["hostname", "CLUSTER", self.agent.as_ref()?]],
+            "constraints": [["hostname", "CLUSTER", agent.agent_name]],
         });
         if let Some(network) = self.network() {
             let volumes = MOUNTED

@@ -1,5 +1,6 @@
 //! Typical inventories: groups, hosts with another address for SSH, and external services.
 
+mod access;
 mod bgp;
 mod daemons;
 mod releases;
@@ -459,4 +460,24 @@ fn an_error_is_told_once() {
     let (_, found) = testkit::fixtures::resolve(&misspelt, &Data::built_in());
     let helps: Vec<_> = found.iter().map(|diagnostic| diagnostic.help.as_deref()).collect();
     assert_eq!(helps, [Some("did you mean `address`?")], "the key is not also reported as missing: {found}");
+}
+
+#[test]
+fn an_agent_announces_an_address_or_another_name_that_is_its_own() {
+    let with = |name: &str| SMALL.replace("[vars]", &format!("[vars]\nmesos_agent_hostname = '{name}'"));
+    for (value, name) in [
+        ("{host}", "a1"),
+        ("{address}", "203.0.113.11"),
+        ("{host}.example.org", "a1.example.org"),
+        ("web", "web"),
+    ] {
+        assert_eq!(file(&with(value), "a1", "/etc/mesos-slave/hostname").unwrap(), name);
+        assert_eq!(cluster(&with(value)).agent(name).unwrap().name.as_str(), "a1");
+    }
+    let second = "[[hosts]]\nname = 'a2'\naddress = '203.0.113.12'\nroles = ['agent']";
+    for (value, error) in [("m1", "stands for m1"), ("web", "stands for a1"), ("{name}", "not a valid value")]
+    {
+        let found = diagnostics(&(with(value) + second));
+        assert!(found.contains(error), "{value}: {found}");
+    }
 }

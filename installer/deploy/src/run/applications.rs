@@ -73,7 +73,7 @@ impl Run<'_> {
     fn unreachable_agents(&mut self) -> Result<Vec<Finding>, RunError> {
         let away =
             self.hosts.iter().filter(|host| host.connection.is_err() && host.resolved.has("mesos-agent"));
-        let away = BTreeSet::from_iter(away.map(|host| host.name().to_string()));
+        let away = BTreeSet::from_iter(away.map(|host| host.resolved.agent_name.clone()));
         if away.is_empty() {
             return Ok(Vec::new());
         }
@@ -92,7 +92,7 @@ impl Run<'_> {
         if marathon_role(self.options.cluster).is_none() {
             return Ok(None);
         }
-        Ok(self.view()?.as_ref().map(View::owners))
+        Ok(self.view()?.map(|view| view.owners(self.options.cluster)))
     }
 
     /// Reports the applications that would lose persistent volumes if the plans were executed.

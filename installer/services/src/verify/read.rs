@@ -102,7 +102,8 @@ pub(super) fn of_host<'v>(
     match rule.read.host {
         None => Ok(value),
         Some(_) => value
-            .get(about.name.as_str())
+            .get(&about.agent_name)
+            .or_else(|| value.get(about.name.as_str()))
             .ok_or_else(|| format!("{} is not listed in the response", about.name)),
     }
 }

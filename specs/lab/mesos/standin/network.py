@@ -1,7 +1,6 @@
 """The network of tasks, created by the plugin that the isolator's module calls."""
 
 import json
-import socket
 import subprocess
 
 
@@ -12,11 +11,11 @@ class Failure(Exception):
 class Network:
     """The plugin's protocol: one process for each call, with JSON on standard input and output."""
 
-    def __init__(self, commands, hooked):
+    def __init__(self, commands, hooked, hostname):
         # None if the module is inactive: tasks that request a network then get the host's.
         self.commands = commands
         # The hook adds the host's name. Without the hook, the plugin reports the name as missing.
-        self.host = {"hostname": socket.gethostname()} if hooked else {}
+        self.host = {"hostname": hostname} if hooked else {}
         # The addresses of containers. Like net-modules, this recovers nothing after a restart of the agent.
         self.known = {}
 

@@ -130,7 +130,7 @@ class Tasks(dict):
     def __init__(self, flags, commands, identity, changed):
         super().__init__()
         self.flags, self.identity, self.changed, self.ended = flags, identity, changed, []
-        self.network, self.lock = Network(commands, bool(flags.names("hooks"))), threading.RLock()
+        self.network, self.lock = Network(commands, bool(flags.names("hooks")), identity.hostname), threading.RLock()
 
     def recover(self, agent):
         """Adopts the running tasks of this agent, and terminates those of former agents on this host."""
