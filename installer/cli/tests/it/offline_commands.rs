@@ -130,6 +130,7 @@ fn validate_lists_the_defaults_that_an_earlier_inventory_is_missing() {
     note: this inventory is missing these default settings (run `init` to see them explained):
       [[hosts]] roles = ["agent", "task-dns", "task-logs"]
       [vars] docker_log_max_size = "10m"
+      [vars] docker_only_mesos_dns = true
       [vars] marathon_options = { mesos_role = "marathon" }
       [vars] mesos_hardening = true
       [vars] mesos_dns_refresh = "1s"

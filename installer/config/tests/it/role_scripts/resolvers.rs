@@ -3,9 +3,9 @@
 use data::Data;
 use serde_json::{Value, json};
 
-use crate::role_scripts::{INVENTORY, Place};
+use crate::role_scripts::{INVENTORY, Place, fact};
 
-const OURS: &str = "nameserver 10.0.0.4 # added by calico-mesos-install\n";
+const OURS: &str = "# added by calico-mesos-install: 10.0.0.4\nnameserver 10.0.0.4\n";
 
 /// An agent with `task-dns`, whose files are in a [`Place`].
 struct Agent(Place);
@@ -21,6 +21,7 @@ impl Agent {
         for name in ["add-nameserver", "mesos-dns-config", "mesos-dns-watchdog", "mesos-docker"] {
             agent.install(name, &file(&format!("/usr/local/libexec/calico-mesos-install/{name}")).content);
         }
+        agent.install("obstacle", &fact(&host, "task_dns_obstacle"));
         agent.install("cleanup", Data::built_in().text("templates/task-dns/cleanup").unwrap().text());
         agent.write("etc/mesos-dns/config.json", &file("/etc/mesos-dns/config.json").content);
         agent.write("etc/resolv.conf", resolv_conf);
@@ -120,5 +121,53 @@ fn mesos_dns_is_the_only_server_in_a_docker_network_unless_others_are_chosen() {
             format!("-H s run {added}{parameters} --name n i"),
             "{vars} {daemon}"
         );
+    }
+}
+
+#[test]
+fn only_the_marked_server_is_replaced_or_removed() {
+    let (mark, site) = ("# added by calico-mesos-install", "nameserver 10.0.0.53\n");
+    let agent = Agent::new("", "");
+    for (before, of_site) in [
+        (format!("nameserver 10.0.0.4 {mark}\n{site}"), site),
+        (format!("{mark}: 10.0.0.9\nnameserver 10.0.0.9\n{site}"), site),
+        (format!("{mark}: 10.0.0.4\n{site}"), site),
+        (format!("{mark}: 10.0.0.4\n{site}nameserver 10.0.0.4\n"), site),
+        (format!("{OURS}nameserver 10.0.0.4\n"), "nameserver 10.0.0.4\n"),
+    ] {
+        for (command, ours) in [("add-nameserver", OURS), ("cleanup", "")] {
+            agent.write("etc/resolv.conf", &before);
+            assert_eq!(agent.resolv_conf_after(command), format!("{ours}{of_site}"), "{command}: {before}");
+        }
+    }
+}
+
+#[test]
+fn mesos_dns_does_not_count_as_its_own_upstream() {
+    let agent = Agent::new("", &format!("{OURS}nameserver 127.0.0.53\n"));
+    assert_eq!(agent.0.says("obstacle"), "lists only a local cache");
+}
+
+#[test]
+fn mesos_dns_can_be_the_only_server_in_every_mode_in_which_docker_accepts_it() {
+    let (on, off) = (Agent::new("docker_only_mesos_dns = true", ""), Agent::new("", ""));
+    for (agent, version, given, expected) in [
+        (&on, "20.10.24", "--net host", "--dns=10.0.0.4 --net host"),
+        (&on, "1.12.0", "--net host", "--dns=10.0.0.4 --net host"),
+        (&on, "1.11.2", "--net host", "--net host"),
+        (&on, "1.9.1", "--net bridge --net=host", "--net=host"),
+        (&on, "1.9.1", "--net bridge", "--dns=10.0.0.4 --net bridge"),
+        (&on, "1.9.1", "--net host --net=db", "--dns=10.0.0.4 --net=db"),
+        (&on, "20.10.24", "--net none", "--net none"),
+        (&on, "20.10.24", "--net bridge --dns=10.0.0.53", "--net bridge --dns=10.0.0.53"),
+        (&off, "20.10.24", "--net host", "--net host"),
+        (&off, "20.10.24", "--net bridge", "--net bridge"),
+    ] {
+        agent.0.program(
+            "docker",
+            &format!(r#"[ "$1" = --version ] && echo 'Docker version {version},' || echo "$*""#),
+        );
+        let passed = agent.0.says(&format!("mesos-docker -H s run {given} --name n i"));
+        assert_eq!(passed, format!("-H s run {expected} --name n i"), "{version}");
     }
 }

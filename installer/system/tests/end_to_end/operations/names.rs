@@ -32,7 +32,7 @@ pub(super) fn tasks_resolve_the_clusters_and_the_sites_names(lab: &Lab) {
         "agent-1",
         &format!("echo 'nameserver {site}' >/etc/resolv.new && mv /etc/resolv.new /etc/resolv.conf"),
     );
-    let both = format!("[ \"$(cut -d ' ' -f 2 /etc/resolv.conf | xargs)\" = '{agent} {site}' ]");
+    let both = format!("[ \"$(sed -n 's/^nameserver //p' /etc/resolv.conf | xargs)\" = '{agent} {site}' ]");
     lab.eventually_on("agent-1", "Mesos-DNS before the site's name server", &both);
     lab.eventually_on(
         "agent-1",

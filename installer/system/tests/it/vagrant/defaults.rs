@@ -64,6 +64,7 @@ fn box_profile_release_and_networks_of_the_defaults_fit_together() {
             r#"access.from = ["192.168.61.1"]"#,
             r#"cluster.containerizers = ["mesos"]"#,
             "vars.docker_log_max_size is not set",
+            "vars.docker_only_mesos_dns is not set",
             r#"vars.ip_pool = "192.168.128.0/17""#,
         ]
     );
