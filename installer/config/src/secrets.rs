@@ -23,7 +23,7 @@ use crate::placeholder;
 use crate::resolve::Cluster;
 use crate::roles::VarKind;
 use crate::tls::Access;
-use model::diagnostic::{Diagnostic, Explain, Explanation, Source, list};
+use model::diagnostic::{Diagnostic, Explain, Explanation, Place, Source, list};
 use model::{LaterFormat, VarName};
 
 /// An error while loading secrets. No message contains a secret.
@@ -78,6 +78,18 @@ pub fn load(inventory: &Inventory, cluster: &mut Cluster, access: Access) -> Res
     load_with(inventory, cluster, access, &|name| std::env::var_os(name))
 }
 
+/// Mesos rejects a Basic credential with more than one colon (authenticator.cpp in libprocess of 0.28.2).
+fn unusable_over_http(cluster: &Cluster, place: &Place) -> Option<Diagnostic> {
+    const NAME: &str = "mesos_framework_secret";
+    cluster.secrets.get(NAME)?.expose_secret().contains(':').then(|| {
+        Diagnostic::new(
+            place,
+            format!("`{NAME}` contains a colon, so the masters' HTTP API never accepts it"),
+        )
+        .help("choose a secret without a colon")
+    })
+}
+
 fn load_with(
     inventory: &Inventory,
     cluster: &mut Cluster,
@@ -119,6 +131,7 @@ fn load_with(
     let placeholders =
         cluster.secrets.iter().filter(|(_, secret)| placeholder::is_in_secret(secret.expose_secret()));
     cluster.placeholders = placeholders.map(|(name, _)| name.clone()).collect();
+    cluster.notes.extend(unusable_over_http(cluster, place));
     let variables: Vec<&str> = lines.iter().filter_map(Line::variable).collect();
     if access == Access::Offline && !variables.is_empty() {
         let note = Diagnostic::new(

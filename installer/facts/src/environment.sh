@@ -66,10 +66,11 @@ needed_addresses() {
     done 2>/dev/null </etc/resolv.conf
 }
 
-# unit_files UNIT: the files in /etc that replace or extend a unit.
+# unit_files UNIT: the files that replace or extend a packaged unit.
 unit_files() {
-    unit_file=/etc/systemd/system/$1
-    # shellcheck disable=SC3013 # bash and dash have -ef
-    [ ! -f "$unit_file" ] || [ "$unit_file" -ef "/usr/lib/systemd/system/$1" ] || record unit-file "$unit_file"
-    files unit-file "$unit_file.d"
+    for unit_file in "/etc/systemd/system/$1" "/run/systemd/system/$1" "/usr/local/lib/systemd/system/$1"; do
+        # shellcheck disable=SC3013 # bash and dash have -ef
+        [ ! -f "$unit_file" ] || [ "$unit_file" -ef "/usr/lib/systemd/system/$1" ] || record unit-file "$unit_file"
+        files unit-file "$unit_file.d"
+    done
 }

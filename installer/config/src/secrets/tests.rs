@@ -162,3 +162,21 @@ fn no_secret_is_generated_in_place_of_a_missing_variable() {
     bench.write("cellar_key = { env = 'UNSET' }");
     assert_eq!(bench.load(Access::Issue).unwrap().len(), 2);
 }
+
+#[test]
+fn a_framework_secret_with_a_colon_gets_a_note() {
+    let bench = Bench::new();
+    let text = "cluster = { name = 'demo', release = 'lab', containerizers = ['mesos'] }
+        access.secrets = 'secrets.toml'
+        hosts = [{ name = 'm', address = '10.0.0.1', roles = ['master'] }]";
+    let base = PathBase { directory: bench.path().parent().unwrap().to_owned(), home: None };
+    let Parsed { inventory, .. } = Parsed::new(&Source::new("inventory.toml", text), &base);
+    let roles = Arc::new(Catalogue::load(&Data::built_in()).unwrap());
+    for (secret, is_noted) in [("hidden:with-a-colon", true), ("hidden-without-a-colon", false)] {
+        bench.write(&format!("mesos_framework_secret = '{secret}'"));
+        let mut cluster = Cluster::resolve(&inventory, Arc::clone(&roles)).unwrap();
+        load(&inventory, &mut cluster, Access::Offline).unwrap();
+        let notes = cluster.notes.to_string();
+        assert!(notes.contains("contains a colon") == is_noted && !notes.contains("hidden"), "{notes}");
+    }
+}

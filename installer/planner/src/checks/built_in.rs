@@ -88,7 +88,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         name: "unit-files",
         about: "no unit file from another source overrides a packaged unit (the check only warns about a \
                 service that the tool already manages, and about drop-ins)",
-        looks_at: "the files in `/etc/systemd/system`",
+        looks_at: "the files in `systemd/system` under `/etc`, `/run` and `/usr/local/lib`",
         why: "the service would run another program, or with other settings and data",
         remedy: "stop and disable the old service, and move its unit file away",
         level: Level::Excluded,
@@ -400,7 +400,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     BuiltIn {
         name: "selinux",
         about: "the host's SELinux policy defines the types that the roles use to label directories (the \
-             check also warns whenever SELinux is enforcing on such a host)",
+             check also warns if SELinux confines Docker's containers)",
         looks_at: "the SELinux mode, and the types in the SELinux policy",
         why: "SELinux denies containers access to directories that are not labelled for them",
         remedy: "check the SELinux types of the directories that containers use",
@@ -410,11 +410,12 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     },
     BuiltIn {
         name: "firewalld",
-        about: "if firewalld is running, `firewall-cmd` can configure it",
+        about: "if firewalld is running, `firewall-cmd` can configure it (only a warning), and the \
+                host's rules fit into its receipt",
         looks_at: "the state of `firewalld.service`, and the output of `firewall-cmd --state`",
         why: "without `firewall-cmd`, the tool cannot open the ports of the services",
         remedy: "repair `firewall-cmd`, or open the ports by hand",
-        level: Level::Warned,
+        level: Level::Excluded,
         commands: &[Apply, Restore],
         judge: Judge::Facts(security::firewalld),
     },

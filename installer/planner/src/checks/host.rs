@@ -192,8 +192,8 @@ pub(super) fn kernel_modules(input: &Input<'_>) -> Vec<Problem> {
             [ModuleState::Missing, ModuleState::Forbidden, ModuleState::Unknown].map(with);
         if !missing.is_empty() {
             let seen = format!("kernel {} is missing these modules: {missing}", subject.facts.kernel);
-            let remedy =
-                "Install the package that contains the kernel modules (`kernel-modules-extra` on EL).";
+            let remedy = "Install the package that contains the kernel modules (`kernel-core` on EL 8, \
+                 `kernel-modules-core` on EL 9).";
             problems.push(subject.exclude(seen, remedy));
         }
         if !forbidden.is_empty() {

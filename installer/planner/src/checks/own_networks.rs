@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 
 use super::{Input, Subject};
+use config::resolve::{Cluster, ClusterHost};
 use config::roles::requires::OwnNetwork;
 use facts::Network;
 
@@ -53,10 +54,25 @@ pub(super) fn overlaps(input: &Input<'_>, subject: &Subject<'_>, network: &OwnNe
     } else if let Some(clients) = admitted.find(|known| *known != own && own.contains(known)) {
         found.push(inside(format!("{clients} of `[access] from`"), false));
     }
+    // Clients in Calico's pool are tasks, so only a bridge hides any.
+    if network.bridge.is_some()
+        && let Some(client) = clients(input.cluster, subject.host)
+            .into_iter()
+            .find(|client| *client != own && own.contains(client))
+    {
+        found.push(inside(format!("the client or peer {client}"), false));
+    }
     for address in environment.name_servers.iter().copied().filter(is_hidden) {
         found.push(inside(format!("the host's name server {address}"), false));
     }
     found
+}
+
+/// The networks in `[access.clients]`, and the other clients of the host's ports, such as its BGP peers.
+fn clients(cluster: &Cluster, host: &ClusterHost) -> Vec<IpNet> {
+    let listed = cluster.firewall.clients.values().flatten().filter_map(|client| client.network());
+    let of_host = cluster.ports_of(host).flat_map(|(.., port)| cluster.client_networks(host, port));
+    listed.chain(of_host).map(IpNet::from).collect()
 }
 
 /// Whether the run makes the host route all of `own` to a bridge.

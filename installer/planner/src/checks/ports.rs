@@ -6,6 +6,9 @@ use config::roles::Protocol;
 use facts::{Listener, problems};
 use model::PortRange;
 
+/// Resolvers can use no other port, so moving a name server does not help.
+const DNS: u16 = 53;
+
 pub(super) fn ports(input: &Input<'_>) -> Vec<Problem> {
     input.hosts.iter().flat_map(|subject| of_host(input, subject)).collect()
 }
@@ -65,11 +68,18 @@ fn held(subject: &Subject<'_>, unit: &ManagedUnit, ports: PortRange, listener: &
         None => ("an unknown process".to_owned(), "Identify it with `ss -lntup`, stop it".to_owned()),
     };
     let of = if ports.only().is_some() { String::new() } else { format!(" for its port range {ports}") };
+    let alternative = if listener.port == DNS && !subject.host.listen.is_unspecified() {
+        "bind it to loopback only (for dnsmasq: `listen-address=127.0.0.1` and `bind-interfaces`)".to_owned()
+    } else if listener.port == DNS {
+        "bind it to loopback only, and set the host's `listen` to one address".to_owned()
+    } else {
+        format!("give `{}` another port in `[vars]`", unit.role)
+    };
     subject.exclude(
         format!(
             "{holder} is listening on port {}/{protocol} at {}, which {} needs{of}",
             listener.port, listener.address, unit.name
         ),
-        format!("{remedy}, or give `{}` another port in `[vars]`.", unit.role),
+        format!("{remedy}, or {alternative}."),
     )
 }

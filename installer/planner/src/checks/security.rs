@@ -6,16 +6,14 @@ use super::{Input, Problem, Subject};
 use crate::plan::Action;
 use config::desired::{Caller, Opening, SystemSetting};
 use config::inventory::FirewallKind;
+use config::receipt::MOST_SETTINGS;
 use facts::finding::Level;
 use facts::{Effect, UnitFacts};
 use model::diagnostic::{commas, few};
 
 pub(super) fn selinux(input: &Input<'_>) -> Vec<Problem> {
-    let concerned = |subject: &&Subject<'_>| {
-        let labels = |setting: &SystemSetting| matches!(setting, SystemSetting::Label { .. });
-        let is_enforcing = subject.facts.system.selinux.is_some_and(|selinux| selinux.enforcing);
-        is_enforcing && subject.desired.system.iter().any(labels)
-    };
+    let is_enforcing =
+        |subject: &&Subject<'_>| subject.facts.system.selinux.is_some_and(|selinux| selinux.enforcing);
     let problem = |subject: &Subject<'_>| {
         let unknown = subject.desired.system.iter().filter_map(|setting| match setting {
             SystemSetting::Label { path, kind } if subject.facts.system.unknown_types.contains(kind) => {
@@ -24,21 +22,18 @@ pub(super) fn selinux(input: &Input<'_>) -> Vec<Problem> {
             _ => None,
         });
         let unknown: Vec<String> = unknown.collect();
-        if unknown.is_empty() {
-            return subject.warn(
-                "SELinux is enforcing, and denies containers access to host directories that are not \
-                 labelled for them",
-                "If a container is denied access (see `ausearch -m avc`), label the directory with `chcon \
-                 -Rt svirt_sandbox_file_t`.",
-            );
-        }
-        subject.warn(
-            format!("SELinux is enforcing, and its policy is missing these types: {}", unknown.join(", ")),
-            "Install a container policy (`container-selinux`), or make SELinux permissive by setting \
+        (!unknown.is_empty()).then(|| {
+            subject.warn(
+                format!(
+                    "SELinux is enforcing, and its policy is missing these types: {}",
+                    unknown.join(", ")
+                ),
+                "Install a container policy (`container-selinux`), or make SELinux permissive by setting \
              `selinux_permissive = true` in `[vars]`.",
-        )
+            )
+        })
     };
-    input.hosts.iter().filter(concerned).map(problem).collect()
+    input.hosts.iter().filter(is_enforcing).filter_map(problem).collect()
 }
 
 pub(super) fn firewalld(input: &Input<'_>) -> Vec<Problem> {
@@ -46,7 +41,7 @@ pub(super) fn firewalld(input: &Input<'_>) -> Vec<Problem> {
         subject.facts.units.get("firewalld.service").is_some_and(UnitFacts::is_running)
             && subject.facts.system.firewall.is_none()
     };
-    let mut problems = Vec::new();
+    let mut problems: Vec<Problem> = input.hosts.iter().filter_map(too_many_rules).collect();
     for subject in input.hosts.iter().filter(deaf) {
         let let_through = subject.desired.system.iter().filter_map(|setting| match setting {
             SystemSetting::Open { what, from: Caller::Everyone | Caller::Cluster } => {
@@ -63,6 +58,20 @@ pub(super) fn firewalld(input: &Input<'_>) -> Vec<Problem> {
         }
     }
     problems
+}
+
+/// Run records list a firewalld rule for each client. The receipt lists those that are in effect.
+fn too_many_rules(subject: &Subject<'_>) -> Option<Problem> {
+    let count = subject.desired.system.len();
+    let (level, effect) = match subject.facts.system.firewall {
+        Some(_) => (Level::Excluded, "its receipt would be unreadable"),
+        None => (Level::Warned, "`rollback` cannot return to this run"),
+    };
+    (count > MOST_SETTINGS).then(|| subject.problem(
+        level,
+        format!("the host has {count} firewall rules and system settings, but the limit is {MOST_SETTINGS}: {effect}"),
+        "List networks instead of single addresses in `[access.clients]`, or declare fewer BGP peers for each host.",
+    ))
 }
 
 /// Reports cluster ports that are open to everyone and that the plan does not close.
@@ -94,9 +103,22 @@ pub(super) fn open_ports(input: &Input<'_>) -> Vec<Problem> {
 
 /// Warns, once for the cluster, about ports that strangers can reach.
 pub(super) fn exposure(input: &Input<'_>) -> Vec<Problem> {
+    unprotected_ports(input).into_iter().chain(open_to_everyone(input)).collect()
+}
+
+/// An installed cluster gets only the inventory's note, which does not fail `verify --strict`.
+fn open_to_everyone(input: &Input<'_>) -> Option<Problem> {
+    let installs =
+        input.hosts.iter().any(|subject| subject.facts.receipt.is_none() && !subject.host.roles.is_empty());
+    let warning = input.cluster.firewall.open_to_everyone().filter(|_| installs)?;
+    let remedy = "List only the operators' networks in `[access] from`.".to_owned();
+    Some(Problem { host: None, level: Level::Warned, seen: warning.message, remedy })
+}
+
+fn unprotected_ports(input: &Input<'_>) -> Option<Problem> {
     let cluster = input.cluster;
     let help = match cluster.firewall.kind {
-        FirewallKind::External => return Vec::new(),
+        FirewallKind::External => return None,
         FirewallKind::Nftables => "List the `clients` of these ports in their role files.",
         FirewallKind::Host => {
             "Set `firewall = \"nftables\"` in `[access]`, and list the operators' networks in `from`. If \
@@ -133,5 +155,5 @@ pub(super) fn exposure(input: &Input<'_>) -> Vec<Problem> {
     }
     let problem =
         Problem { host: None, level: Level::Warned, seen: seen.join("; "), remedy: help.to_owned() };
-    if seen.is_empty() { Vec::new() } else { vec![problem] }
+    (!seen.is_empty()).then_some(problem)
 }

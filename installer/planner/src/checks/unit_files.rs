@@ -1,8 +1,12 @@
-//! Checks for files in `/etc/systemd/system` that the tool did not write, and that override a packaged unit.
+//! Checks for files that the tool did not write, and that override a packaged unit.
 
-use super::{Input, Problem, Subject};
-use config::desired::ManagedUnit;
+use super::{Input, Problem, Subject, at};
+use config::desired::{DesiredPackage, ManagedUnit};
 use facts::finding::Level;
+
+/// The packaged units whose roles have no package of their own, each with the package that contains it.
+const IN_SHARED_PACKAGES: [(&str, &str); 2] =
+    [("mesos-master.service", "mesos"), ("mesos-slave.service", "mesos")];
 
 pub(super) fn foreign(input: &Input<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
@@ -16,10 +20,14 @@ pub(super) fn foreign(input: &Input<'_>) -> Vec<Problem> {
 
 fn problem(subject: &Subject<'_>, unit: &ManagedUnit, path: &str) -> Option<Problem> {
     let name = &unit.name;
-    let suffix = path.strip_prefix("/etc/systemd/system/")?.strip_prefix(name.as_str())?;
-    // A role without packages may manage a unit that the site has installed there.
-    let package = subject.desired.packages.iter().find(|package| package.roles.contains(&unit.role))?;
+    let (_, file) = path.split_once("/systemd/system/")?;
+    let suffix = file.strip_prefix(name.as_str())?;
+    let package = package_of(subject, unit)?;
     let is_new = !subject.facts.is_ours(name);
+    // A file that the tool writes to /etc takes precedence over its namesakes in the other directories.
+    if at(&subject.desired.files, &format!("/etc/systemd/system/{file}")).is_some() {
+        return None;
+    }
     if suffix.is_empty() {
         return Some(subject.problem(
             if is_new && !package.provided { Level::Excluded } else { Level::Warned },
@@ -36,5 +44,13 @@ fn problem(subject: &Subject<'_>, unit: &ManagedUnit, path: &str) -> Option<Prob
             format!("{name} will start with the existing drop-in {path}"),
             "Remove the file if it is left over from an earlier installation.",
         )
+    })
+}
+
+/// The package of a unit's program. A role without one may manage a unit that the site has installed.
+fn package_of<'a>(subject: &Subject<'a>, unit: &ManagedUnit) -> Option<&'a DesiredPackage> {
+    subject.desired.packages.iter().find(|package| {
+        package.roles.contains(&unit.role)
+            || IN_SHARED_PACKAGES.contains(&(unit.name.as_str(), package.name.as_str()))
     })
 }

@@ -3,7 +3,7 @@
 use std::io::Write as _;
 use std::process::{Command, Stdio};
 
-use crate::role_scripts::host;
+use crate::role_scripts::{INVENTORY, Place, fact, host};
 
 /// In bash 4.2 a subshell cannot reset a signal that its parent ignores, unless it sets a handler first.
 const OLD_TRAP: &str = r#"trap() {
@@ -39,4 +39,43 @@ fn selinux_lets_nginx_read_the_repository_of_a_mirror_and_the_uploads_that_it_li
     let label = format!("label httpd_sys_content_t of {}", root.rsplit_once('/').unwrap().0);
     let settings: Vec<String> = mirror.system.iter().map(ToString::to_string).collect();
     assert!(settings.contains(&label), "{label}: {settings:?}");
+}
+
+#[test]
+fn network_manager_keeps_the_sites_unmanaged_devices() {
+    let path: model::HostPath = "/etc/NetworkManager/conf.d/calico.conf".parse().unwrap();
+    assert!(host("a1", "", |_| {}).files[&path].content.contains("\nunmanaged-devices+="));
+}
+
+#[test]
+fn the_sites_ipsets_in_a_new_format_are_found_before_felix_starts() {
+    let (place, script) = (Place::new(), fact(&host("a1", "", |_| {}), "calico_unreadable_ipsets"));
+    let sets = "blocked 'bucketsize 12' old '' felix-all 'bucketsize 12'";
+    place.program("ipset", &format!(r"printf 'Name: %s\nHeader: family inet maxelem 65536 %s\n\n' {sets}"));
+    assert_eq!(place.says(&script), "blocked");
+    place.main_process(7);
+    assert_eq!(place.says(&script), "none");
+}
+
+#[test]
+fn selinux_confines_containers_only_if_docker_asks_for_it() {
+    for (enforce, vars, daemon, expected) in [
+        ("1", "", "{}", "no"),
+        ("1", "", r#"{"selinux-enabled": true}"#, "yes"),
+        ("0", "", r#"{"selinux-enabled": true}"#, "no"),
+        ("1", "docker_options = ['--selinux-enabled']", "", "yes"),
+        ("1", "docker_options = ['--selinux-enabled=false']", "", "no"),
+        ("1", "docker_config = { selinux-enabled = true }", "", "yes"),
+        ("1", "docker_config = { debug = true }", r#"{"selinux-enabled": true}"#, "no"),
+    ] {
+        let inventory = INVENTORY.replace(r#"["mesos"]"#, r#"["docker"]"#) + vars;
+        let agent = testkit::fixtures::rendered(&inventory, &data::Data::built_in()).unwrap().pop().unwrap();
+        let place = Place::new();
+        fs_err::write(place.path("enforce"), enforce).unwrap();
+        fs_err::write(place.path("daemon.json"), daemon).unwrap();
+        let script = fact(&agent, "docker_is_confined")
+            .replace("/sys/fs/selinux", "/var/lib")
+            .replace("/etc/docker", "/var/lib");
+        assert_eq!(place.says(&script), expected, "{enforce} {vars} {daemon}");
+    }
 }
