@@ -189,7 +189,10 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
                     // Read as bytes: in a large cluster, a value can exceed the length limit of a text field.
                     0 => SettingFacts::Value(String::from_utf8_lossy(&record.bytes()?).trim().to_owned()),
                     status => {
-                        facts.note_unread(&name, status, &record.bytes()?);
+                        let said = record.bytes()?;
+                        if let Some(asked) = query.settings.iter().find(|setting| setting.name == name) {
+                            facts.note_unread(asked, status, &said);
+                        }
                         SettingFacts::Unreadable(status)
                     }
                 };
@@ -203,9 +206,9 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
                 }
             }
             "unanswered" => {
-                let (name, status) = (record.parsed()?, record.parsed()?);
-                if query.facts.iter().any(|fact| fact.name == name) {
-                    facts.note_unanswered(name, status, &record.bytes()?);
+                let (name, status): (model::FactName, u8) = (record.parsed()?, record.parsed()?);
+                if let Some(asked) = query.facts.iter().find(|fact| fact.name == name) {
+                    facts.note_unanswered(asked, status, &record.bytes()?);
                 }
             }
             "requires" => {

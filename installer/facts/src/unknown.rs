@@ -4,24 +4,26 @@
 use super::query::SCRIPT_LIMIT;
 use super::questions::{TIMED_OUT, UNKNOWN, no_answer_within};
 use super::{Facts, SettingFacts};
-use config::desired::DesiredHost;
+use config::desired::{DesiredHost, HostFact, Setting};
+use config::shell::template_of;
 use model::{FactName, SettingName};
 
-/// Why a script failed: the message that it passed to the shell function `unknown`, or else its exit status.
-fn cause(status: i32, said: &[u8]) -> String {
+/// Why a script failed: the message that it passed to the shell function `unknown`, or else its template and exit status.
+fn cause(script: &str, status: i32, said: &[u8]) -> String {
     let said: String = String::from_utf8_lossy(said).chars().filter(|c| !c.is_control()).take(300).collect();
     match said.trim() {
         said if status == i32::from(UNKNOWN) && !said.is_empty() => said.to_owned(),
-        _ => format!("the script that reads the value exited with status {status}"),
+        _ => {
+            let script = template_of(script).unwrap_or("the script that reads the value");
+            format!("{script} exited with status {status}")
+        }
     }
 }
 
 impl Facts {
-    /// Records why a setting could not be read, if the script that reads it reported a reason.
-    pub(super) fn note_unread(&mut self, setting: &SettingName, status: i32, said: &[u8]) {
-        if status == i32::from(UNKNOWN) {
-            self.failed_settings.insert(setting.clone(), cause(status, said));
-        }
+    /// Records why a setting could not be read.
+    pub(super) fn note_unread(&mut self, setting: &Setting, status: i32, said: &[u8]) {
+        self.failed_settings.insert(setting.name.clone(), cause(&setting.read, status, said));
     }
 
     /// Records why the script for a fact (a named value about the host) printed no value.
@@ -29,12 +31,12 @@ impl Facts {
     /// A script may exit with an error simply because its fact does not apply to the host. Such a failure is displayed,
     /// but never blocks a run. Only two cases can block a run: the script timed out, or it called the shell function
     /// `unknown` to report that it cannot determine the value.
-    pub(super) fn note_unanswered(&mut self, fact: FactName, status: u8, said: &[u8]) {
+    pub(super) fn note_unanswered(&mut self, fact: &HostFact, status: u8, said: &[u8]) {
         if status != TIMED_OUT {
-            self.failed_facts.insert(fact.clone(), cause(status.into(), said));
+            self.failed_facts.insert(fact.name.clone(), cause(&fact.script, status.into(), said));
         }
         if [TIMED_OUT, UNKNOWN].contains(&status) {
-            self.unanswered.insert(fact);
+            self.unanswered.insert(fact.name.clone());
         }
     }
 
@@ -46,7 +48,7 @@ impl Facts {
                 no_answer_within(SCRIPT_LIMIT)
             }
             Some(SettingFacts::Unreadable(status)) => {
-                self.failed_settings.get(setting).cloned().unwrap_or_else(|| cause(*status, b""))
+                self.failed_settings.get(setting).cloned().unwrap_or_else(|| cause("", *status, b""))
             }
             None => "no response".to_owned(),
         })

@@ -1,9 +1,12 @@
 //! Shell functions that several scripts on hosts use.
 
 mod library;
+mod origin;
 
 pub use library::Library;
 pub use library::called_once;
+pub use origin::template_of;
+pub(crate) use origin::with_origin;
 
 /// The start of the line that names the shell which a built-in script shares with others.
 pub const RUNS_IN: &str = "# runs-in: ";

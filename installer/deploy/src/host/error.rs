@@ -6,6 +6,7 @@ use std::fmt;
 use facts::ParseFactsError;
 use model::UnitName;
 use model::diagnostic::{Explain, Explanation};
+use planner::plan::Invocation;
 use transport::{Output, TransportError};
 
 /// How many of the last lines of a command's output are shown in an error message.
@@ -162,6 +163,14 @@ impl HostError {
         Self::Command { command: command.into(), status: output.status, output: Tail::of("output", said) }
     }
 
+    /// The same for the command of a step. If it runs a role's script, the error includes the script's template.
+    pub(super) fn invocation(invocation: &Invocation, output: &Output) -> Self {
+        match invocation.template() {
+            Some(template) => Self::command(format!("{} ({template})", invocation.what), output),
+            None => Self::command(&invocation.what, output),
+        }
+    }
+
     /// Whether the host was unreachable from the start.
     pub fn is_unreachable(&self) -> bool {
         matches!(self, Self::Transport(error) if error.is_unreachable())
@@ -242,6 +251,23 @@ impl fmt::Display for Tail {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_failing_script_is_reported_with_its_template() {
+        let inventory = r#"
+            cluster = { name = "a", release = "lab", containerizers = ["mesos"] }
+            hosts = [{ name = "a", address = "10.0.0.1", roles = ["master", "agent"] }]"#;
+        let hosts = testkit::fixtures::rendered(inventory, &data::Data::built_in()).unwrap();
+        let mut settings = hosts[0].units.iter().flat_map(|unit| &unit.settings);
+        let script: &str = &settings.find(|setting| setting.name.as_str() == "ip-pool").unwrap().write;
+        let output = Output { status: 3, stdout: Vec::new(), stderr: Vec::new() };
+        let message = |command| HostError::invocation(&Invocation::new("set", command), &output).to_string();
+        let bash = || transport::Command::new("bash");
+        for command in [bash().stdin(script), bash().args(["-c", script])] {
+            assert_eq!(message(command), "`set (templates/calico-node/ip-pool.write)` exited with status 3");
+        }
+        assert_eq!(message(bash()), "`set` exited with status 3");
+    }
 
     #[test]
     fn the_environment_of_a_zookeeper_client_is_omitted() {

@@ -239,11 +239,12 @@ impl RemoteHost<'_> {
         let output = repeat_while_busy(work, *waits_for, BUSY_PAUSE, &self.cancel, progress)?;
         match starts {
             _ if output.success() => Ok(()),
-            None => Err(HostError::command(what.as_str(), &output)),
+            None => Err(HostError::invocation(invocation, &output)),
             Some(unit) => {
                 let said = Tail::of("output", &output.stderr);
                 let journal = Tail::of("last journal lines", self.journal(unit).unwrap_or_default());
-                let what = format!("failed to start: systemctl exited with status {}{said}", output.status);
+                let program = invocation.template().unwrap_or("systemctl");
+                let what = format!("failed to start: {program} exited with status {}{said}", output.status);
                 Err(HostError::Unhealthy { unit: unit.clone(), what, journal, is_displaced: false })
             }
         }

@@ -53,7 +53,7 @@ impl<'s, 'c> Stream<'s, 'c> {
         let made = self.connection.work(&make.what, &make.command, false)?;
         let size =
             String::from_utf8_lossy(&made.stdout).trim().parse::<u64>().ok().filter(|_| made.success());
-        let size = size.ok_or_else(|| HostError::command(&make.what, &made))?;
+        let size = size.ok_or_else(|| HostError::invocation(make, &made))?;
         self.read(size, sink, progress)
     }
 

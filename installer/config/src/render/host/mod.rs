@@ -24,6 +24,7 @@ use crate::desired::{
 use crate::resolve::{Cluster, ClusterContext, ClusterHost, Ensembles, HostContext};
 use crate::roles::requires::Requirement;
 use crate::roles::{Role, RoleFlagDirectory, applies};
+use crate::shell::with_origin;
 use data::template::Shared;
 use model::diagnostic::{Diagnostic, Diagnostics, Place};
 use model::{HostName, HostPath, PackageName, RoleName, VarName};
@@ -336,7 +337,7 @@ impl<'a> Work<'_, 'a> {
 
     /// Renders a script and adds the library functions that it calls.
     fn script(&mut self, role: &'a Role, name: &'a str) -> Option<String> {
-        self.text(role, name).map(|script| self.templates.library.link(&script))
+        self.text(role, name).map(|script| self.templates.library.link(&with_origin(name, &script)))
     }
 
     /// Renders the script of a fact or a health check; `None` if it is empty.

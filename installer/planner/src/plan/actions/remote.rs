@@ -94,6 +94,12 @@ impl Invocation {
     pub fn new(what: impl Into<String>, command: Command) -> Self {
         Self { what: what.into(), command, starts: None, is_detached: false, waits_for: None }
     }
+
+    /// The path of the template of the role's script that the command runs, if it runs one.
+    pub fn template(&self) -> Option<&str> {
+        let words = self.command.words().iter().map(String::as_str);
+        words.chain(str::from_utf8(self.command.input()).ok()).find_map(config::shell::template_of)
+    }
 }
 
 /// One input record for a script that processes several. The script prints a line after completing each record.
