@@ -10,10 +10,12 @@
 mod firewall;
 mod images;
 mod inventory_diagnostics;
+mod operator;
 mod render_trees;
 mod role_scripts;
 mod roles_of_users;
 mod schema;
+mod sent_scripts;
 mod sites;
 mod values;
 mod write_scripts;
