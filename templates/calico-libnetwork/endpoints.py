@@ -94,17 +94,21 @@ def leaked(etcd: str, host: str) -> Endpoints:
     return {key: addresses for key, addresses in endpoints(etcd, folder).items() if os.path.basename(key) in suspects}
 
 
-def count_down(etcd: str, network: str) -> None:
+def delete_record(etcd: str, network: str, endpoint: str) -> None:
     """Docker removes a network only if its count of endpoints is 0. Other hosts change the count at the same time."""
     key = f"{STORE}/endpoint_count/{network}"
+    # The count is read first: once the record is deleted, no later run would correct it.
+    answer = ask(etcd, f"{key}?quorum=true", may_be_missing=True)
+    if not ask(etcd, f"{STORE}/endpoint/{network}/{endpoint}", may_be_missing=True, method="DELETE"):
+        return
     for _ in range(100):
-        answer = ask(etcd, f"{key}?quorum=true", may_be_missing=True)
         count = json.loads(answer["node"]["value"])["Count"] if answer else 0
         if count == 0:
             return
         change = {"prevIndex": answer["node"]["modifiedIndex"], "value": json.dumps({"Count": count - 1})}
         if ask(etcd, f"{key}?{urllib.parse.urlencode(change)}", may_be_missing=True, method="PUT"):
             return
+        answer = ask(etcd, f"{key}?quorum=true", may_be_missing=True)
     raise Failure(f"the count of endpoints of the network {network} keeps changing")
 
 
@@ -112,9 +116,7 @@ def forget(etcd: str, endpoint: str) -> None:
     """Deletes Docker's own record, which Docker leaves behind if etcd is down when it starts after a crash."""
     networks = ask(etcd, f"{STORE}/endpoint?quorum=true", may_be_missing=True)
     for node in networks["node"].get("nodes", []) if networks else []:
-        network = os.path.basename(node["key"])
-        if ask(etcd, f"{STORE}/endpoint/{network}/{endpoint}", may_be_missing=True, method="DELETE"):
-            count_down(etcd, network)
+        delete_record(etcd, os.path.basename(node["key"]), endpoint)
 
 
 def release(etcd: str, host: str) -> None:

@@ -1,4 +1,8 @@
 //! The scripts that change a cluster's data, as the tool sends them, against real etcd and ZooKeeper.
 
 mod calico;
+mod etcd;
+mod firewall;
 mod harness;
+mod mesos;
+mod zookeeper;

@@ -8,18 +8,16 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
-use camino::Utf8PathBuf;
 use config::desired::{DesiredHost, ManagedUnit, Setting};
-use config::inventory::{Inventory, PathBase};
 use config::render::{self, Templates};
 use config::resolve::Cluster;
-use config::tls::Access;
 use data::Data;
 use facts::{FactsQuery, Nonce, SettingFacts};
-use model::diagnostic::Source;
 use planner::plan::{ActionKind as _, Deletion, Payload, Remote, Set};
 use serde_json::Value;
 use testkit::eventually::{LIMIT, eventually};
+
+use crate::operator::Operator;
 
 /// A master and two agents. Tests append variables, and then tables.
 pub(super) const INVENTORY: &str = r#"
@@ -63,8 +61,7 @@ pub(super) struct Host {
     name: String,
     sandbox: Child,
     pid: String,
-    /// The operator's directory, with the certificates and secrets.
-    operator: tempfile::TempDir,
+    operator: Operator,
     hosts: Vec<DesiredHost>,
     /// The names of the settings, by the template of their `write` script.
     settings: BTreeMap<String, String>,
@@ -91,7 +88,7 @@ impl Host {
             name: name.to_owned(),
             sandbox,
             pid: pid.expect("cannot create the sandbox").unwrap(),
-            operator: tempfile::tempdir().unwrap(),
+            operator: Operator::new(),
             hosts: Vec::new(),
             settings: BTreeMap::new(),
             checks: Cell::new(0),
@@ -105,18 +102,10 @@ impl Host {
 
     /// Renders an inventory, and installs this host's files. `change` edits the cluster as the facts of hosts would.
     pub(super) fn configure(&mut self, text: &str, change: impl FnOnce(&mut Cluster)) {
-        let data = Data::built_in();
-        let (mut cluster, diagnostics) = testkit::fixtures::resolve(text, &data);
-        assert!(diagnostics.is_empty(), "{diagnostics}");
-        let directory = Utf8PathBuf::from_path_buf(self.operator.path().to_owned()).unwrap();
-        let base = PathBase { directory, home: None };
-        let inventory = Inventory::parse(&Source::new("inventory.toml", text), &base).unwrap();
-        config::secrets::load(&inventory, &mut cluster, Access::Issue).unwrap();
-        config::tls::load(&inventory, &mut cluster, Access::Issue, jiff::Timestamp::now()).unwrap();
-        cluster.drafts.save().unwrap();
+        let mut cluster = self.operator.cluster(text);
         change(&mut cluster);
 
-        let templates = Templates::load(&data, &cluster.roles).unwrap();
+        let templates = Templates::load(&Data::built_in(), &cluster.roles).unwrap();
         self.hosts = render::render(&cluster, &templates).unwrap_or_else(|errors| panic!("{errors}"));
         let settings = cluster.roles.iter().flat_map(|role| &role.units).flat_map(|unit| &unit.settings);
         self.settings = settings.map(|it| (it.write.value.clone(), it.name.value.to_string())).collect();

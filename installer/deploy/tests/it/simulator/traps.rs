@@ -53,7 +53,10 @@ fn a_departing_agent_keeps_its_user_and_records_while_another_is_added() {
         assert_order(&begun, &["m3: move the tasks", "m3: stop and disable docker", "m1: set former-agents"]);
 
         let drain_fails = Course::new(life.world.clone(), Some((1, Fault::Lost(2))));
-        let begun = Inventory::new(life.site.cluster(hosts), &[], Files::All).apply(drain_fails).begun;
+        let Applied { begun, errors, .. } =
+            Inventory::new(life.site.cluster(hosts), &[], Files::All).apply(drain_fails);
+        assert_order(&begun, &["m3: move the tasks"]);
+        assert!(!errors.is_empty() && begun.iter().all(|step| !step.contains("m3: stop")), "{begun:?}");
         assert!(begun.iter().all(|step| !step.contains("former-agents")), "{begun:?}");
     }
 }
