@@ -4,7 +4,7 @@ use config::resolve::Cluster;
 use model::diagnostic::Explanation;
 
 /// The most agents that can each fetch the master's state every second, according to `bench/refresh`.
-const AGENTS_AT_ONE_SECOND: usize = 18;
+const AGENTS_AT_ONE_SECOND: usize = 16;
 
 /// The master's load is the rate of requests times the size of its state, which grows with the number of agents.
 pub(crate) fn warning(cluster: &Cluster) -> Option<Explanation> {
