@@ -11,5 +11,6 @@ pub mod commands;
 pub mod escape;
 pub mod journal;
 pub mod line;
+pub mod manual;
 pub mod report;
 mod support;

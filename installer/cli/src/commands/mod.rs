@@ -5,6 +5,7 @@ mod apps;
 mod backup;
 mod build;
 mod completions;
+mod docs;
 mod explain;
 mod init;
 mod lab;
@@ -121,6 +122,8 @@ pub enum Command {
     /// Create local hosts for development and tests.
     #[command(after_long_help = examples::LAB)]
     Lab(lab::Args),
+    /// Print a page of the manual, such as one that a message cites.
+    Docs(docs::Args),
     /// Print the JSON schema for inventories, roles or other files.
     Schema(schema::Args),
     /// Print a shell completion script.
@@ -173,6 +176,7 @@ fn run(cli: &Cli) -> Result<Exit, Failure> {
         Command::Report(args) => report::run(args),
         Command::Apps(args) => with_summary(&cli.common, "apps", |common| apps::run(common, args)),
         Command::Lab(args) => lab::run(&cli.common, args),
+        Command::Docs(args) => docs::run(args),
         Command::Schema(args) => schema::run(&cli.common, args),
         Command::Completions(args) => Ok(completions::run(args)),
         Command::Man(args) => man::run(args),

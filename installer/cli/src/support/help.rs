@@ -11,7 +11,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
     ("Commands to inspect a cluster", &["status", "verify", "logs", "report"]),
     ("Commands for applications and network policy", &["apps", "policy"]),
     ("Commands for backups", &["backup", "restore"]),
-    ("Commands for reference", &["explain", "render", "schema", "completions", "man"]),
+    ("Commands for reference", &["docs", "explain", "render", "schema", "completions", "man"]),
 ];
 
 /// Returns the clap command `tool` with a help template that lists the subcommands under the headings of `GROUPS`.

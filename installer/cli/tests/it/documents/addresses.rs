@@ -57,8 +57,9 @@ const RELEASED_ENTRIES: &str = "
 /// Pages of Mesos' own manual, which comments cite.
 const OF_MESOS: [&str; 2] = ["monitoring.md", "operational-guide.md"];
 
-/// The text of the page that an address below `docs/` names, if it has the anchor.
+/// The text of the page that an address below `docs/` names, if it has the anchor and the command `docs` finds it.
 fn text_at(address: &str) -> Option<String> {
+    calico_mesos_install::manual::text_at(&format!("docs/{address}")).ok()?;
     let (file, anchor) = address.split_once('#').unwrap_or((address, ""));
     let path = Path::new("docs").join(file);
     let text = fs_err::read_to_string(root().join(&path)).ok()?;

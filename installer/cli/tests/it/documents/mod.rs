@@ -3,6 +3,7 @@
 mod addresses;
 mod commands;
 mod links;
+mod manual;
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! The package of the tool itself, built by the tool: the program with its man pages, completions and data files.
+//! The package of the tool itself, built by the tool: the program with its manual, man pages, completions and data files.
 
 use std::process::Command;
 
@@ -25,6 +25,8 @@ fn the_tool_packages_itself() {
         "/usr/share/calico-mesos-install/roles/zookeeper.toml",
         "/usr/share/calico-mesos-install/templates/zookeeper/zoo.cfg",
         "/usr/share/calico-mesos-install/specs/mesos.spec.tera",
+        "/usr/share/doc/calico-mesos-install/troubleshooting.md",
+        "/usr/share/doc/calico-mesos-install/examples/shop/apps.json",
         "/etc/calico-mesos-install",
     ] {
         assert!(files.lines().any(|line| line.trim_end_matches(".gz") == file), "no {file} in\n{files}");
