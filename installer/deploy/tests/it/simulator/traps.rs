@@ -45,7 +45,7 @@ fn a_single_master_does_not_grow_while_its_password_changes() {
 #[test]
 fn a_departing_agent_keeps_its_user_and_records_while_another_is_added() {
     let mut life = Life::new(&[MASTER, AGENT, AGENT]);
-    life.world.host(0).settings.insert("former-agents".parse().unwrap(), "m3".to_owned());
+    life.world.host(0).settings.insert("former-agents".parse().unwrap(), "m3 (10.0.0.3)".to_owned());
     for hosts in
         [&[(1, MASTER), (2, AGENT), (3, NONE)][..], &[(1, MASTER), (2, AGENT), (3, NONE), (4, AGENT)]]
     {
@@ -55,7 +55,8 @@ fn a_departing_agent_keeps_its_user_and_records_while_another_is_added() {
         let drain_fails = Course::new(life.world.clone(), Some((1, Fault::Lost(2))));
         let Applied { begun, errors, .. } =
             Inventory::new(life.site.cluster(hosts), &[], Files::All).apply(drain_fails);
-        assert_order(&begun, &["m3: move the tasks"]);
+        let reached = if hosts.len() == 3 { "m3: move the tasks" } else { "m4: start mesos-slave" };
+        assert_order(&begun, &[reached]);
         assert!(!errors.is_empty() && begun.iter().all(|step| !step.contains("m3: stop")), "{begun:?}");
         assert!(begun.iter().all(|step| !step.contains("former-agents")), "{begun:?}");
     }
