@@ -464,7 +464,7 @@ fn what_a_role_takes_for_granted_and_proves_needs_no_rust() {
     let check = checks::all(&cluster.roles).into_iter().find(|check| check.name == "web-version").unwrap();
     assert_eq!((check.looks_at.as_str(), check.level), ("the fact `web_version`", Level::Excluded));
     let query = FactsQuery::about(&desired[1]);
-    assert_eq!(&*query.facts[0].script, "echo nginx; nginx -v # web-2");
+    assert_eq!(&*query.facts[0].script, "# template: templates/web/version\necho nginx; nginx -v # web-2");
 
     // The answer of a host is validated by the type of the fact, then checked.
     let found = |said: &str| -> Vec<String> {

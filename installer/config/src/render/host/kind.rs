@@ -117,7 +117,7 @@ impl<'a> Work<'_, 'a> {
             let Own::Probe { role, name, template, text, linked } = own else { continue };
             let script = self.checked_text(role, name, template)?;
             if script != *text {
-                *probe_script(&mut desired, linked)? = self.linked(&script)?;
+                *probe_script(&mut desired, linked)? = self.linked(name, &script)?;
             }
         }
         for own in texts {

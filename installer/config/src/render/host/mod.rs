@@ -344,7 +344,7 @@ impl<'a> Work<'_, 'a> {
     fn probe(&mut self, role: &'a Role, name: &'a str) -> Option<Text> {
         let template = self.templates.get(name)?;
         let text = self.checked_text(role, name, template)?;
-        let linked = self.linked(&text);
+        let linked = self.linked(name, &text);
         if let Some(linked) = linked.clone().filter(|_| template.reads.host) {
             self.own.push(Own::Probe { role, name, template, text, linked });
         } else if self.is_own(&template.reads) {
@@ -353,8 +353,8 @@ impl<'a> Work<'_, 'a> {
         linked
     }
 
-    fn linked(&self, script: &str) -> Option<Text> {
-        (!script.trim().is_empty()).then(|| self.templates.library.link(script).into())
+    fn linked(&self, name: &str, script: &str) -> Option<Text> {
+        (!script.trim().is_empty()).then(|| self.templates.library.link(&with_origin(name, script)).into())
     }
 
     fn text(&mut self, role: &'a Role, name: &'a str) -> Option<Text> {
