@@ -158,6 +158,7 @@ fn of_unit(
             let mut reasons = changed_by_plan(unit, facts, packages, files);
             reasons.extend(gone(unit, desired, facts));
             reasons.extend(other_image(unit, facts));
+            reasons.extend(unregistered(unit, facts));
             if reasons.is_empty() && facts.pending.contains(&unit.name) {
                 reasons.push("an interrupted run did not complete the restart".to_owned());
             }
@@ -254,6 +255,13 @@ fn other_image(unit: &ManagedUnit, facts: &Facts) -> Option<String> {
     let ImageDigests { current, wanted } = ImageDigests::of(image, facts)?;
     let name = image.name.split('@').next().unwrap_or_default();
     (current != wanted).then(|| format!("its image {name} changes from {current} to {wanted}"))
+}
+
+/// The restart reason of a Calico node whose record is missing. A node registers only when it starts.
+fn unregistered(unit: &ManagedUnit, facts: &Facts) -> Option<String> {
+    let is_missing =
+        unit.name.as_str() == "calico.service" && facts.values.get("calico_node_registered")? == "no";
+    is_missing.then(|| "its record is missing in etcd".to_owned())
 }
 
 /// The step that reloads systemd's unit files before units are changed, if needed.
