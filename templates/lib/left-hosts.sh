@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2154 # the library and the scripts' inputs set these variables
 # Hosts that have left Calico, as an etcd member sees them. $RETIRED_HOSTS are in the inventory, and are neither agents nor nodes.
+# Only copies of earlier releases' scripts call `still_runs` and `former_hosts`.
 
 # still_runs ADDRESS [PORT...]: whether the host has an agent on Mesos' default port, or is up and connected to one of these local ports.
 # BIRD is not probed: a second connection from a peer's address resets its BGP session.
@@ -39,6 +40,7 @@ former_hosts() {
 # is_retiring ENDPOINT USER ROLES: whether an etcd user that is no longer wanted must stay until its host has stopped its node.
 # The setting `former-agents` deletes it then.
 is_retiring() {
+    local record
     [[ " $RETIRED_HOSTS " == *" $2 "* && " $wanted " != *" $2 "* && $3 != *'"role":"root"'* ]] &&
-        ask_etcd "$1/v2/keys/calico/bgp/v1/host/$2" >/dev/null
+        record=$(ask_etcd "$1/v2/keys/calico/bgp/v1/host/$2") && printf %s "$record" | json_field /node/key >/dev/null
 }

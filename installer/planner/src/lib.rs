@@ -10,6 +10,7 @@ pub mod checks;
 pub mod ensemble;
 pub mod explain;
 pub mod installed;
+pub mod left_hosts;
 #[cfg(feature = "test-support")]
 pub mod memory;
 pub mod plan;

@@ -74,6 +74,8 @@ pub struct MemoryHost {
     pub unanswered: BTreeSet<FactName>,
     /// Canned responses to queries other than health checks. The key is the line sent, the HTTP path or the script.
     pub lines: BTreeMap<String, String>,
+    /// The results of connections to these ports. All others succeed.
+    pub failing_ports: BTreeMap<u16, Answer>,
     pub receipt: Option<Receipt>,
     /// Whether the host's receipt cannot be parsed.
     pub damaged_receipt: bool,
@@ -284,7 +286,9 @@ impl MemoryHost {
                 Some(address) => Answer::Bytes(format!("{address}\n").into_bytes()),
                 None => Answer::Failed { status: 2, said: String::new() },
             },
-            Question::Connect { .. } => Answer::Bytes(Vec::new()),
+            Question::Connect { port, .. } => {
+                self.failing_ports.get(port).cloned().unwrap_or(Answer::Bytes(Vec::new()))
+            }
             Question::Install(_) => Answer::Bytes(b"Operation aborted.\n".to_vec()),
             Question::Line { send, .. } | Question::Script(send) => match self.lines.get(send.as_str()) {
                 Some(line) => Answer::Bytes(format!("{line}\n").into_bytes()),

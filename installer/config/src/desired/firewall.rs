@@ -36,6 +36,10 @@ impl<'a> Addresses<'a> {
         self.0.entry(address).or_default().extend(roles);
     }
 
+    pub fn all(&self) -> impl Iterator<Item = IpAddr> {
+        self.0.keys().copied()
+    }
+
     pub fn roles(&self, address: IpAddr) -> impl Iterator<Item = &'a str> {
         self.0.get(&address).into_iter().flatten().copied()
     }

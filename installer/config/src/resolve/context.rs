@@ -27,6 +27,10 @@ pub struct ClusterContext<'a> {
     pub tls: bool,
     /// All hosts, in the order of the inventory.
     pub hosts: Vec<HostContext<'a>>,
+    /// The hosts that may have records in Calico, as words `NAME ADDRESS`: the nodes, and `etcd_clients` with `-`.
+    pub calico_hosts: String,
+    /// The agents' ports, and Mesos' default one.
+    pub agent_ports: Vec<u16>,
 }
 
 /// A host as templates see it, both as `host` and as an element of `cluster.hosts`.
@@ -66,6 +70,8 @@ impl<'a> ClusterContext<'a> {
             provided: cluster.provided.iter().map(AsRef::as_ref).collect(),
             containerizers: cluster.containerizers.iter().map(AsRef::as_ref).collect(),
             tls: cluster.tls,
+            calico_hosts: cluster.calico_hosts(),
+            agent_ports: cluster.agent_ports().into_iter().collect(),
             hosts: cluster.hosts.iter().map(HostContext::new).collect(),
         }
     }

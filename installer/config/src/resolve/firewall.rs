@@ -43,11 +43,14 @@ impl FilteredPort<'_> {
 
     /// Whether root on `host` may connect.
     pub fn admits(&self, host: &ClusterHost) -> bool {
-        let is_listed = |address| match address {
+        self.roles.iter().any(|role| host.has(role)) || host.addresses().any(|it| self.admits_network_of(it))
+    }
+
+    pub fn admits_network_of(&self, address: IpAddr) -> bool {
+        match address {
             IpAddr::V4(address) => self.networks.iter().any(|network| network.contains(&address)),
             IpAddr::V6(_) => false,
-        };
-        self.roles.iter().any(|role| host.has(role)) || host.addresses().any(is_listed)
+        }
     }
 
     /// Whether a service on `host` uses the port. A port that is merely open to all hosts does not count.

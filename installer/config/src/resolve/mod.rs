@@ -14,6 +14,7 @@ mod external;
 mod firewall;
 mod former;
 mod hosts;
+mod left_hosts;
 mod mirrors;
 mod order;
 mod policy;

@@ -4,5 +4,6 @@ mod calico;
 mod etcd;
 mod firewall;
 mod harness;
+mod left_hosts;
 mod mesos;
 mod zookeeper;

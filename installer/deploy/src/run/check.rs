@@ -54,7 +54,11 @@ impl Run<'_> {
         if checks::asks(command, &skip) {
             self.ask(ask)?;
         }
-        Ok(checks::run(&self.input(), command, &skip).into_iter().chain(self.unknown()).collect())
+        Ok(checks::run(&self.input(), command, &skip)
+            .into_iter()
+            .chain(self.left_host_findings())
+            .chain(self.unknown())
+            .collect())
     }
 
     /// Whether the operator has asked to skip the check named `check`.
@@ -77,7 +81,11 @@ impl Run<'_> {
 
     /// The problems that `status` reports about the cluster's current state.
     pub fn standing(&self) -> Vec<Finding> {
-        self.problems_in_facts(Command::Status).into_iter().chain(self.unknown()).collect()
+        self.problems_in_facts(Command::Status)
+            .into_iter()
+            .chain(self.left_host_findings())
+            .chain(self.unknown())
+            .collect()
     }
 
     /// Runs the command's checks, and shows the results. Refuses to continue if the checks fail.

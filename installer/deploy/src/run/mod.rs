@@ -13,6 +13,7 @@ mod host_run;
 mod incomplete;
 mod later;
 mod leaving;
+mod left_hosts;
 mod locks;
 mod mission;
 mod order;
@@ -88,6 +89,7 @@ pub struct Run<'a> {
     /// hosts' desired state is rendered.
     former_roles: FormerRoles,
     leaving_roles: LeavingRoles,
+    left_hosts: planner::left_hosts::Decision,
     /// Whether a later plan can drop `leaving_roles` from the firewalls. A restore has only one plan.
     has_later_plans: bool,
     /// The host chosen to apply the network policy, if it differs from the cluster's default.
@@ -117,6 +119,7 @@ impl<'a> Run<'a> {
             round,
             former_roles: FormerRoles::new(),
             leaving_roles: LeavingRoles::new(),
+            left_hosts: Default::default(),
             has_later_plans: true,
             policy_host: None,
             rounds_left: 0,
@@ -215,6 +218,7 @@ impl<'a> Run<'a> {
     /// that can refuse a run must be here for the dry run to predict it.
     fn prepare(&mut self, mission: &dyn Mission, operator: &impl Operator) -> Result<(), RunError> {
         self.check(mission, operator)?;
+        self.plan_deletions();
         self.verify_packages(mission.switches().takes_uploaded)?;
         self.simulate(mission)
     }
@@ -263,6 +267,7 @@ impl<'a> Run<'a> {
         if mission.members() == Members::Changed {
             self.defer_leaving();
         }
+        self.decide_left_hosts();
     }
 
     /// Refuses the run if no host could be planned and the package repository is missing packages. That is an operator

@@ -5,6 +5,7 @@ mod docker_store;
 mod ensembles;
 mod firewall;
 mod leaving;
+mod left_hosts;
 mod live_changes;
 mod mounts;
 mod network;

@@ -15,6 +15,7 @@ mod firewall;
 mod guard;
 mod hold;
 mod idempotence;
+mod left_hosts;
 mod lying;
 mod mirrors;
 mod order;

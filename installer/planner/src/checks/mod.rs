@@ -299,7 +299,7 @@ impl Input<'_> {
 }
 
 /// Looks up `path` in a map keyed by [`HostPath`]. Returns `None` if `path` is not a valid path or is not in the map.
-fn at<'m, V>(map: &'m BTreeMap<HostPath, V>, path: &str) -> Option<&'m V> {
+pub(crate) fn at<'m, V>(map: &'m BTreeMap<HostPath, V>, path: &str) -> Option<&'m V> {
     map.get(&path.parse::<HostPath>().ok()?)
 }
 

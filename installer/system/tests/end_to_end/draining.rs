@@ -43,7 +43,22 @@ pub(crate) fn tasks_run_elsewhere_before_their_agent_gets_other_attributes(mut l
     lab.on("agent-1", "! pgrep -xf 'sleep 360001'");
     assert_eq!(lab.registered_agents(1), ["agent-1", "agent-2"]);
     lab.run("verify", &[]).exit(0);
+    a_running_node_keeps_its_record_or_gets_it_back(&mut lab);
     an_agent_without_the_role_leaves_its_tasks_to_others(&mut lab, five);
+}
+
+fn a_running_node_keeps_its_record_or_gets_it_back(lab: &mut Lab) {
+    let record = "curl -sSf http://127.0.0.1:379/v2/keys/calico/bgp/v1/host/agent-2/ip_addr_v4";
+    let hosts = lab.inventory["hosts"].as_array().unwrap().clone();
+    lab.remove_hosts(&["agent-2"]);
+    let plan = lab.run("plan", &[]);
+    assert!(plan.problems("left-hosts").iter().any(|seen| seen.contains("its agent responds")), "{plan}");
+    lab.set_hosts(hosts);
+
+    lab.on("agent-2", &format!("{record} -X DELETE"));
+    let run = lab.apply().exit(0);
+    assert!(run.planned("agent-2").contains(&"restart calico.service".to_owned()), "{run}");
+    lab.on("agent-2", record);
 }
 
 fn an_agent_without_the_role_leaves_its_tasks_to_others(lab: &mut Lab, five: &str) {

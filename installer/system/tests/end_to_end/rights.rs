@@ -57,8 +57,9 @@ fn a_certificate_allows_what_its_host_needs_until_the_host_leaves() {
     // One host leaves, and members come: they need rights before they can join.
     lab.set_hosts(with(&["master-1", "master-2", "master-3", "agent-1"]));
     lab.apply().exit(4).assert_check("left-hosts", "master-1", &["agent-2 still runs"]);
-    lab.on("agent-2", "systemctl stop calico mesos-slave");
-    let run = lab.apply().exit(0);
+    lab.on("agent-2", "systemctl stop mesos-slave");
+    lab.apply().exit(4).assert_check("left-hosts", "master-1", &["BGP session", "connected to etcd"]);
+    let run = lab.run("apply", &["--yes", "--skip-check", "left-hosts"]).exit(0);
     assert!(run.planned("master-1").iter().any(|step| step == "set etcd.service"), "{run}");
     assert_eq!(lab.asked("agent-2", 2379, "-X GET /v2/keys/calico/v1/host"), "000");
     assert_eq!(lab.asked("agent-1", 2379, "-X GET /v2/keys/calico/v1/host"), "200");

@@ -190,7 +190,7 @@ fn answers_are_read_in_any_order_and_damaged_ones_are_unknown() {
         ("etcd/left-records.fact", "CALICO_HOSTS=", "agent-1 (172.24.160.102)"),
         (
             "etcd/left-harm.fact",
-            "CALICO_HOSTS='new 172.24.160.102' OTHER_HOSTS=agent-1",
+            "CALICO_HOSTS='new 172.24.160.102'",
             "new has the address of agent-1, whose records Calico still has",
         ),
         (
@@ -484,27 +484,6 @@ fn no_function_of_the_library_replaces_another() {
 }
 
 #[test]
-#[ignore = "needs curl"]
-fn only_the_records_of_the_clusters_own_former_agents_are_to_be_deleted() {
-    const LISTED: &str = "agent-1 (172.24.160.102)";
-    let services = Services::new(Form::Recorded, Vec::new());
-    for (inputs, in_earlier_run, runs, expected) in [
-        ("RETIRED_HOSTS=agent-1", "", true, LISTED),
-        ("DELETED_HOSTS=agent-1", "", true, LISTED),
-        ("", "172.24.160.102 agent-1", false, LISTED),
-        ("", "172.24.160.102 agent-1", true, "none"),
-        ("", "172.24.160.102 agent-10", false, "none"),
-        ("CALICO_HOSTS='agent-1 172.24.160.102'", "172.24.160.102 agent-1", false, "none"),
-    ] {
-        let record = json!(format!("{in_earlier_run}\n"));
-        let host =
-            format!("still_runs() {{ {runs}; }}\nwritten_before() {{ echo '{record}' | grep -oE \"$1\"; }}");
-        let read = script("etcd/former-agents.read", &format!("{inputs}\n{host}"));
-        assert_eq!(services.ask(&read).unwrap(), expected, "{inputs} {in_earlier_run} {runs}");
-    }
-}
-
-#[test]
 fn only_a_lost_session_with_a_peer_is_drift() {
     let services = Services::new(Form::Recorded, Vec::new());
     for (kind, expected) in [("mesh", "established as AS 7"), ("peer", "down: a (peer, AS 7): Idle")] {
@@ -526,10 +505,10 @@ fn an_unwanted_user_stays_only_for_a_listed_host_that_still_has_records() {
         ("RETIRED_HOSTS=a missing=4", "a-1", "4"),
     ] {
         let call = format!(
-            r#"ask_etcd() {{ return ${{missing-0}}; }}; is_retiring URL a '"role":"{role}"'; echo $?"#
+            r#"ask_etcd() {{ echo {{}}; return ${{missing-0}}; }}; is_retiring URL a '"role":"{role}"'; echo $?"#
         );
         assert_eq!(
-            Place::new().says(&(script("lib/left-hosts.sh", inputs) + &call)),
+            Place::new().says(&(script("lib/json.sh", "") + &script("lib/left-hosts.sh", inputs) + &call)),
             stays,
             "{inputs} {role}"
         );

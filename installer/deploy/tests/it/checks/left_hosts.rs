@@ -1,0 +1,58 @@
+//! The ways in which TLS cuts off a node that is not in the inventory.
+
+use facts::{Answer, SettingFacts};
+use planner::left_hosts::{Answers, LeftHosts};
+
+use super::replacing::Operator;
+use super::{Bench, INVENTORY};
+
+const TLS: &str = "tls.mode = 'generate'";
+
+fn without_a2(keys: &str) -> String {
+    INVENTORY.replace("{1..2}", "1").replace("{11..12}", "11") + keys
+}
+
+/// Returns the refusals and the deletions, given etcd's users. Every probe of a2 succeeds.
+fn decide(mut bench: Bench, users: &str, is_forced: bool) -> Vec<String> {
+    for (name, value) in [("former-agents", "a2 (10.0.0.12)"), ("etcd-users", users)] {
+        bench.facts("m1").settings.insert(name.parse().unwrap(), SettingFacts::Value(value.to_owned()));
+    }
+    let plans = bench.plans();
+    let input = bench.input(&plans);
+    let hosts = LeftHosts::find(&input);
+    let answers = hosts.questions(&input, &Answers::new()).into_iter().map(|(host, questions)| {
+        (host, questions.into_iter().map(|question| (question, Answer::Bytes(Vec::new()))).collect())
+    });
+    let decision = hosts.decide(&input, &answers.collect(), is_forced);
+    let mut plan = plans[0].as_ref().unwrap().clone();
+    decision.deletions.apply_to(&mut plan, &bench.desired[0], &bench.facts["m1"]);
+    let refusals = decision.findings.into_iter().filter(|it| it.fails()).map(|it| it.seen);
+    refusals
+        .chain(plan.steps.iter().flat_map(|step| step.action.deletes()).map(ToString::to_string))
+        .collect()
+}
+
+#[test]
+fn a_live_node_keeps_its_access_to_etcd_unless_the_check_is_skipped() {
+    let operator = Operator::new();
+    let plain = operator.run_of(0, INVENTORY.to_owned());
+    let secured = operator.run_of(0, format!("{INVENTORY}{TLS}")).saved();
+    let revoked = operator.run_of(0, without_a2(TLS)).saved();
+    let after = |earlier: &Bench| operator.run_of(0, without_a2(TLS)).after(earlier);
+    for (earlier, users, cause) in [
+        (&plain, "off", "etcd would require TLS"),
+        (&secured, "m1 a1", "its certificate would be revoked"),
+        (&revoked, "m1 a1 a2?", "it would have no etcd user"),
+        (&revoked, "off", "it would have no etcd user"),
+    ] {
+        let expected = format!("a2 still runs (its agent responds on port 5051), but {cause}");
+        assert_eq!(decide(after(earlier), users, false)[0], expected);
+    }
+    assert_eq!(decide(after(&revoked), "guest? m1 a1?", false), [""; 0], "it is locked out already");
+    for users in ["m1 a1 a2?", "m1 a1"] {
+        assert_eq!(
+            decide(after(&secured), users, true),
+            ["delete the etcd user a2: its permissions", "delete Calico's records of a2: its BGP peer entry"]
+        );
+    }
+}

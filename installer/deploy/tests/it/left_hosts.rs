@@ -1,0 +1,240 @@
+//! The records and the access of agents and nodes that the inventory no longer has.
+
+use config::desired::DesiredHost;
+use deploy::mission::Converge;
+use deploy::run::RunError;
+use facts::{Answer, Question};
+use planner::checks;
+
+use crate::bench::{Bench, Done};
+
+const FIREWALL: &str = "access.firewall = 'nftables'";
+const AGENT: Option<&str> = Some("['agent']");
+const RETIRED: Option<&str> = Some("[]");
+const DELETED: Option<&str> = None;
+
+const RECORDS: &str = "a2 (10.0.0.12) endpoints=2 blocks=1";
+const DELETION: &str = "delete Calico's records of a2: 2 endpoints, 1 address block, its BGP peer entry";
+const ON_MEMBER: &str = "ss -tn state established '( sport = :179 or dport = :179 or sport = :2379 )'";
+const ON_NODE: &str = "ss -tn state established '( sport = :179 or dport = :179 )'";
+
+/// A host, a query, and its response.
+type Sign = (&'static str, &'static str, &'static str);
+const LISTED: Sign = ("m", "/slaves", r#"{"slaves": [{"hostname": "x", "pid": "slave(1)@10.0.0.12:6051"}]}"#);
+const BGP: Sign = ("a1", ON_NODE, "0 0 10.0.0.11:40000 10.0.0.12:179");
+const ETCD: Sign = ("m", ON_MEMBER, "0 0 10.0.0.1:2379 10.0.0.12:40000");
+
+struct Site {
+    bench: Bench,
+    desired: Vec<DesiredHost>,
+}
+
+impl Site {
+    /// An installed cluster in which a2 has these roles. a2 is up, but nothing shows that it is in use.
+    fn new(keys: &str, roles: Option<&str>) -> Self {
+        let a2 = roles.map(|roles| format!("{{ name = 'a2', address = '10.0.0.12', roles = {roles} }}"));
+        let (mut bench, desired) = Bench::installed(&format!(
+            "cluster = {{ name = 'demo', release = 'lab', containerizers = ['mesos'] }}
+            {keys}
+            hosts = [
+                {{ name = 'm', address = '10.0.0.1', roles = ['zookeeper', 'etcd', 'mesos-master'] }},
+                {{ name = 'a1', address = '10.0.0.11', roles = ['agent'] }},
+                {}
+            ]",
+            a2.unwrap_or_default()
+        ));
+        // The other checks need the responses of real services.
+        let names = checks::all(&bench.cluster.roles).into_iter().map(|check| &*check.name.leak());
+        bench.skip = names.filter(|name| *name != "left-hosts").collect();
+        r#" "master/elected":1 registrar/registry_size_bytes"#.clone_into(&mut bench.hosts.host("m").adds);
+        let site = Self { bench, desired };
+        site.fail_probes(&[5051, 6051], "Connection refused");
+        site.with(("m", "/slaves", r#"{"slaves": []}"#)).with(("m", ON_MEMBER, "")).with(("a1", ON_NODE, ""))
+    }
+
+    /// Changes the inventory, after which etcd reports the records of a2.
+    fn edited(self, keys: &str, roles: Option<&str>) -> Self {
+        let mut new = Self::new(keys, roles);
+        (new.bench.hosts, new.bench.runs) = (self.bench.hosts, self.bench.runs);
+        new.reporting(RECORDS)
+    }
+
+    fn without_a2(keys: &str) -> Self {
+        Self::new(keys, AGENT).edited(keys, DELETED)
+    }
+
+    fn reporting(self, records: &str) -> Self {
+        self.bench.hosts.host("m").settings.insert("former-agents".parse().unwrap(), records.to_owned());
+        self
+    }
+
+    fn with(self, (host, query, response): Sign) -> Self {
+        self.bench.hosts.host(host).lines.insert(query.to_owned(), response.to_owned());
+        self
+    }
+
+    fn fail_probes(&self, ports: &[u16], error: &str) {
+        let failure = Answer::Failed { status: 1, said: error.to_owned() };
+        for mut host in self.bench.hosts.all() {
+            host.failing_ports = ports.iter().map(|port| (*port, failure.clone())).collect();
+        }
+    }
+
+    fn apply(&self) -> Result<Done, RunError> {
+        self.bench.run(&self.desired, |_| Converge { repository: None })
+    }
+
+    #[track_caller]
+    fn assert_keeps(&self, why: &str) {
+        let done = self.apply().unwrap();
+        assert!(done.all_well(), "{:?}", done.reports);
+        assert!(done.begun.iter().all(|step| !step.contains("former-agents")), "{:?}", done.begun);
+        let expected = format!("Calico's records of a2 are kept: {why}");
+        assert!(done.findings.iter().any(|it| it.seen == expected), "{:?}", done.findings);
+    }
+
+    #[track_caller]
+    fn assert_deletes(&self, expected: &[&str]) {
+        let done = self.apply().unwrap();
+        let deletions = done.plans.iter().flat_map(|plan| &plan.steps).flat_map(|step| step.action.deletes());
+        assert_eq!(deletions.map(ToString::to_string).collect::<Vec<_>>(), expected);
+        let is_run = done.begun.iter().any(|step| step.contains("former-agents"));
+        assert_eq!(is_run, !expected.is_empty(), "{:?}", done.reports);
+    }
+
+    #[track_caller]
+    fn assert_refuses(&self, sign: &str) {
+        let Err(RunError::Checks(failed)) = self.apply() else { panic!("not refused: {sign}") };
+        let seen = &failed[0].seen;
+        assert!(seen.contains(sign) && seen.contains("the firewall would reject it"), "{seen}");
+        assert!(self.bench.hosts.all().all(|host| host.done.is_empty()));
+    }
+}
+
+#[test]
+fn each_sign_of_use_keeps_the_records_until_a_later_run() {
+    for (sign, why) in [
+        (LISTED, "the master lists it"),
+        (BGP, "a1 lists its BGP session"),
+        (ETCD, "it is connected to etcd on m"),
+    ] {
+        let site = Site::without_a2("").with(sign);
+        site.assert_keeps(why);
+        site.with((sign.0, sign.1, r#"{"slaves": []}"#)).assert_deletes(&[DELETION]);
+    }
+}
+
+#[test]
+fn a_failed_query_keeps_the_records() {
+    const NO_LIST: &str = "no elected master in this run has listed its agents";
+    for ((host, query, _), why) in [
+        (LISTED, NO_LIST),
+        (BGP, "the connections of a1 are unknown"),
+        (ETCD, "the connections of m are unknown"),
+    ] {
+        let site = Site::without_a2("");
+        site.bench.hosts.host(host).lines.remove(query);
+        site.assert_keeps(why);
+    }
+    let site = Site::without_a2("");
+    site.bench.hosts.host("m").adds.clear();
+    site.assert_keeps(NO_LIST);
+    site.fail_probes(&[22, 5051], "fork: Cannot allocate memory");
+    site.assert_keeps("it could not be probed");
+}
+
+#[test]
+fn an_agent_is_probed_on_the_port_of_the_inventory() {
+    Site::without_a2("vars.mesos_agent_port = 7051").assert_keeps("its agent responds on port 7051");
+}
+
+#[test]
+fn a_silent_host_loses_its_access_but_not_its_records() {
+    let site = Site::without_a2(FIREWALL).with(LISTED).with(BGP).with(ETCD);
+    site.fail_probes(&[22, 5051, 6051], "No route to host");
+    site.assert_keeps("a1 lists its BGP session, the master lists it");
+}
+
+#[test]
+fn a_live_host_is_locked_out_only_on_request() {
+    for (sign, why) in [(LISTED, "responds on port 6051"), (BGP, "BGP session"), (ETCD, "connected to etcd")]
+    {
+        let mut site = Site::without_a2(FIREWALL).with(sign);
+        site.fail_probes(&[5051], "Connection refused");
+        site.assert_refuses(why);
+        site.bench.skip.insert("left-hosts");
+        site.assert_deletes(&[DELETION]);
+        site.bench.skip.remove("left-hosts");
+        site.assert_deletes(&[]);
+    }
+}
+
+#[test]
+fn a_limited_run_does_not_cut_off_a_peer() {
+    let mut site = Site::without_a2(FIREWALL).with(BGP);
+    site.desired.remove(0);
+    site.assert_refuses("10.0.0.12 still runs");
+}
+
+#[test]
+fn a_new_firewall_must_admit_agents_and_nodes_of_others() {
+    let site = Site::new("", DELETED).edited(FIREWALL, DELETED).reporting("none").with(LISTED);
+    let fact = "mesos_master_left_agents".parse().unwrap();
+    site.bench.hosts.host("m").values.insert(fact, "x (10.0.0.12)".to_owned());
+    site.fail_probes(&[], "");
+    site.assert_refuses("x still runs");
+
+    let with_node =
+        |keys: &str| Site::new("", DELETED).edited(keys, DELETED).reporting("a2 (10.0.0.12) undeclared");
+    with_node(FIREWALL).with(BGP).assert_refuses("a2 still runs");
+    let clients = "access.clients = { etcd_client_port = ['10.0.0.12'], calico_bgp_port = ['10.0.0.12'] }";
+    with_node(&format!("{FIREWALL}\n{clients}")).with(BGP).assert_deletes(&[]);
+}
+
+#[test]
+fn nodes_that_no_inventory_declared_stay_and_cost_no_query() {
+    for records in ["none", "m (10.0.0.1) endpoints=0 blocks=0", "other (10.0.0.99) undeclared"] {
+        let mut site = Site::new("", DELETED).reporting(records);
+        site.assert_deletes(&[]);
+        site.bench.skip.insert("left-hosts");
+        site.assert_deletes(&[]);
+        assert!(!site.bench.hosts.host("a1").asked.contains(&Question::Script(ON_NODE.to_owned())));
+    }
+}
+
+#[test]
+fn a_retiring_node_loses_its_records_only_if_the_run_stops_it() {
+    let retiring = |keys: &str| Site::new(keys, Some("['calico-node']")).edited(keys, RETIRED).with(BGP);
+    retiring("").assert_deletes(&[DELETION]);
+
+    let unreachable = retiring(FIREWALL);
+    unreachable.bench.hosts.host("a2").unreachable = true;
+    unreachable.assert_refuses("a2 still runs");
+
+    let mut left_out = retiring("");
+    left_out.desired.pop();
+    left_out.bench.skip.insert("left-hosts");
+    left_out.assert_deletes(&[]);
+
+    let mut excluded = retiring("");
+    excluded.bench.skip.remove("address");
+    excluded.bench.hosts.host("a2").environment.networks[0].address = "10.0.0.99/24".parse().unwrap();
+    excluded.assert_deletes(&[]);
+}
+
+#[test]
+fn a_node_without_a_record_is_restarted() {
+    let site = Site::new("", AGENT);
+    for (host, value) in [("a1", "yes"), ("a2", "no")] {
+        site.bench
+            .hosts
+            .host(host)
+            .values
+            .insert("calico_node_registered".parse().unwrap(), value.to_owned());
+    }
+    let begun = site.apply().unwrap().begun;
+    assert_eq!(
+        Vec::from_iter(begun.iter().filter(|step| step.contains("restart"))),
+        ["a2: restart calico.service"]
+    );
+}
