@@ -8,19 +8,28 @@ use facts::Facts;
 use model::HostName;
 use model::diagnostic::few;
 
-/// The records to delete, each with the host whose plan must first stop the node.
+/// The hosts whose records are deleted.
 #[derive(Debug, Default)]
-pub struct Deletions(Vec<(Deletion, Option<HostName>)>);
+pub struct Deletions(Vec<Removal>);
+
+#[derive(Debug)]
+struct Removal {
+    records: Deletion,
+    is_in_inventory: bool,
+    /// The host whose plan must first stop the node.
+    stopped_by: Option<HostName>,
+}
 
 impl Deletions {
-    pub(super) fn add(&mut self, host: &LeftHost, stopped_by: Option<HostName>) {
+    pub(super) fn add(&mut self, host: &LeftHost, is_in_inventory: bool, stopped_by: Option<HostName>) {
         let holds = host.holds.clone().unwrap_or_default();
-        self.0.push((Deletion { kind: DeletionKind::Node, name: host.name.clone(), holds }, stopped_by));
+        let records = Deletion { kind: DeletionKind::Node, name: host.name.clone(), holds };
+        self.0.push(Removal { records, is_in_inventory, stopped_by });
     }
 
     /// Withdraws the deletions that rely on a host that is no longer in the run.
     pub fn retain_stopped(&mut self, is_in_run: impl Fn(&HostName) -> bool) {
-        self.0.retain(|(_, stopped_by)| stopped_by.as_ref().is_none_or(&is_in_run));
+        self.0.retain(|removal| removal.stopped_by.as_ref().is_none_or(&is_in_run));
     }
 
     /// Lists the deletions in the plan's steps, and removes a step that has nothing to delete.
@@ -35,7 +44,7 @@ impl Deletions {
                     if reports::setting(facts, RECORDS).is_some_and(|it| !it.is_empty() && it != set.to) =>
                 {
                     set.deletes = self.with_users(desired, facts);
-                    let names = few(self.0.iter().map(|(records, _)| &records.name));
+                    let names = few(self.0.iter().map(|removal| &removal.records.name));
                     step.reason = format!("the inventory no longer has a node on {names}");
                     return !self.0.is_empty();
                 }
@@ -52,9 +61,10 @@ impl Deletions {
         let wanted = settings.find(|setting| setting.name.as_str() == USERS).map_or("off", |it| &it.wanted);
         let deleted_earlier = reports::unwanted_users(facts, wanted);
         let mut deletions = Vec::new();
-        for (records, _) in &self.0 {
+        for Removal { records, is_in_inventory, .. } in &self.0 {
             let name = records.name.as_str();
-            if wanted != "off" && wanted.split(' ').all(|it| it != name) && !deleted_earlier.contains(&name) {
+            let is_unwanted = wanted != "off" && wanted.split(' ').all(|it| it != name);
+            if *is_in_inventory && is_unwanted && !deleted_earlier.contains(&name) {
                 deletions.push(user(name));
             }
             deletions.push(records.clone());

@@ -114,10 +114,11 @@ impl LeftHosts {
         let evidence = Evidence::new(input, answers);
         for Case { host, is_deletable, loss, stopped_by } in &self.0 {
             let signs = if stopped_by.is_some() { Signs::default() } else { evidence.signs(host) };
+            let is_in_inventory = input.cluster.host(&host.name).is_some();
             // A host that is still in the inventory is being retired, not locked out.
-            let is_retiring = signs.is_alive && input.cluster.host(&host.name).is_some();
+            let is_retiring = signs.is_alive && is_in_inventory;
             if *is_deletable && (signs.of_use.is_empty() || is_forced && !is_retiring) {
-                decision.deletions.add(host, stopped_by.clone());
+                decision.deletions.add(host, is_in_inventory, stopped_by.clone());
             } else if let Some(loss) = loss.as_ref().filter(|_| signs.is_alive) {
                 decision.findings.push(refusal(input.cluster, host, loss, &signs));
             } else if *is_deletable {

@@ -49,10 +49,12 @@ fn a_live_node_keeps_its_access_to_etcd_unless_the_check_is_skipped() {
         assert_eq!(decide(after(earlier), users, false)[0], expected);
     }
     assert_eq!(decide(after(&revoked), "guest? m1 a1?", false), [""; 0], "it is locked out already");
-    for users in ["m1 a1 a2?", "m1 a1"] {
-        assert_eq!(
-            decide(after(&secured), users, true),
-            ["delete the etcd user a2: its permissions", "delete Calico's records of a2: its BGP peer entry"]
-        );
-    }
+
+    let both =
+        ["delete the etcd user a2: its permissions", "delete Calico's records of a2: its BGP peer entry"];
+    assert_eq!(decide(after(&secured), "m1 a1 a2?", true), both);
+    assert_eq!(decide(after(&revoked), "m1 a1", true), both[1..]);
+    let host = "{ name = 'a2', address = '10.0.0.12', roles = [] }";
+    let retiring = without_a2(TLS).replace(r#"["agent"] },"#, &format!("['agent'] }}, {host}"));
+    assert_eq!(decide(operator.run_of(0, retiring).after(&secured), "m1 a1", false), both);
 }
