@@ -6,12 +6,15 @@ use super::registry::refuse_new_registry;
 use super::{Input, Problem, Subject};
 use crate::ensemble::{Refusal, Roster, in_receipt};
 use crate::plan::{Action, Step};
-use config::resolve::{Cluster, ListedMember};
+use config::resolve::{Cluster, ClusterHost, ListedMember};
 use config::roles::{PathRef, Role, Where};
 use facts::finding::Level;
 use facts::{Answer, Facts, Question};
 use model::diagnostic::{Spanned, commas, few};
 use model::{HostName, UnitName};
+
+/// The maximum number of hosts outside the run that are probed for clients of one ensemble.
+const MAX_PROBES: usize = 32;
 
 impl Input<'_> {
     fn rosters(&self) -> Vec<Roster<'_>> {
@@ -133,14 +136,28 @@ fn is_restorable(role: &Role) -> bool {
     role.backup.as_ref().is_some_and(|backup| backup.omits.is_none())
 }
 
-/// Reports an ensemble whose members are all new, although installed hosts already use it.
+fn needs(client: &Role, ensemble: &Role) -> bool {
+    let mut needs =
+        client.needs.iter().filter(|need| need.on == Where::Cluster && need.containerizer.is_none());
+    needs.any(|need| need.role.value == ensemble.name)
+}
+
+/// The query that tests whether a host runs a client of the ensemble. Members of a mesh are not probed, since that
+/// could reset a session.
+fn client_probe(cluster: &Cluster, host: &ClusterHost, ensemble: &Role) -> Option<Question> {
+    let is_client = |role: &Role| {
+        let included = role.includes.iter().filter_map(|include| cluster.roles.get(include.role.as_str()));
+        !role.is_mesh() && included.chain([role]).any(|role| needs(role, ensemble))
+    };
+    let mut ports = cluster.ports_of(host).filter(|(_, role, _)| is_client(role));
+    let port = ports.find_map(|(ports, ..)| ports.only())?;
+    Some(Question::Connect { address: host.address.to_string(), port })
+}
+
+/// Reports an ensemble whose members are all new, although hosts already use it: installed hosts of the run, or
+/// running ones outside it.
 fn all_replaced(input: &Input<'_>, role: &Role) -> Option<Problem> {
     let cluster = input.cluster;
-    let needs_it = |client: &Role| {
-        let mut needs =
-            client.needs.iter().filter(|need| need.on == Where::Cluster && need.containerizer.is_none());
-        needs.any(|need| need.role.value == role.name)
-    };
     let is_client = |subject: &&Subject<'_>| {
         let receipts = subject.facts.receipt.iter().filter(|receipt| receipt.cluster == cluster.name);
         // An unconfirmed receipt has the roles and members of the last completed run, if there was one.
@@ -148,9 +165,20 @@ fn all_replaced(input: &Input<'_>, role: &Role) -> Option<Problem> {
         completed
             .flat_map(|receipt| &receipt.roles)
             .filter_map(|name| cluster.roles.get(name.as_str()))
-            .any(needs_it)
+            .any(|client| needs(client, role))
     };
-    let clients = few(input.hosts.iter().filter(is_client).map(|subject| &subject.host.name));
+    let installed = input.hosts.iter().filter(is_client).map(|subject| &subject.host.name);
+    let members = input.asked().filter(|(subject, _)| subject.host.has(role.name.as_str()));
+    let answers = members.flat_map(|(_, answers)| answers);
+    let open: Vec<&Question> = answers
+        .filter(|(_, answer)| matches!(answer, Answer::Bytes(_)))
+        .map(|(question, _)| question)
+        .collect();
+    let running = cluster.hosts.iter().filter(|host| {
+        client_probe(cluster, host, role).is_some_and(|probe| open.contains(&&probe))
+            && input.subject(&host.name).is_none()
+    });
+    let clients = few(installed.chain(running.map(|host| &host.name)));
     if clients.is_empty() {
         return None;
     }
@@ -220,7 +248,8 @@ fn question(roster: &Roster<'_>, known: &ListedMember) -> Question {
 }
 
 /// The queries that test whether removed ensemble members are still running, grouped by the host that performs the
-/// queries. For each ensemble, that is the host of the first member that stays.
+/// queries. For each ensemble, that is the host of the first member that stays. If all members are new, the
+/// first tests instead whether clients run outside the run.
 pub(super) fn questions(
     cluster: &Cluster,
     facts: &BTreeMap<&HostName, &Facts>,
@@ -230,6 +259,12 @@ pub(super) fn questions(
         if let Some(first) = roster.old().first() {
             let removed = roster.must_stop().into_iter().map(|known| question(&roster, known));
             questions.entry(first.name.clone()).or_default().extend(removed);
+        } else if let Some(first) = roster.wanted.members.first() {
+            let absent = cluster.hosts.iter().filter(|host| !facts.contains_key(&host.name));
+            let probes = absent.filter_map(|host| client_probe(cluster, host, roster.role));
+            let own = questions.entry(first.name.clone()).or_default();
+            let new: Vec<Question> = probes.take(MAX_PROBES).filter(|probe| !own.contains(probe)).collect();
+            own.extend(new);
         }
     }
     questions

@@ -306,3 +306,24 @@ fn fewer_masters_and_more_than_one_are_allowed_if_nothing_is_lost() {
     bench.fact("m1", "mesos_master_kept", "nothing");
     assert_eq!(bench.findings(), "");
 }
+
+#[test]
+fn a_new_only_master_looks_for_running_agents_outside_the_run() {
+    let mut bench = Bench::new();
+    bench.desired.truncate(1);
+    bench.fact("m1", "zookeeper_member", "empty");
+    let agent = Question::Connect { address: "10.0.0.12".to_owned(), port: 5051 };
+    for runs in [false, true] {
+        bench.answer(
+            "m1",
+            |asked| if runs && *asked == agent { Answer::Bytes(Vec::new()) } else { Answer::Nothing },
+        );
+        let findings = bench.findings();
+        assert_eq!(findings.contains("fail membership"), runs, "{findings}");
+        assert_eq!(
+            findings.contains("would start empty, but its data is in use on a2 |"),
+            runs,
+            "{findings}"
+        );
+    }
+}
