@@ -28,6 +28,9 @@ const MAX_POLLS: usize = 3;
 /// The time allowed for agents to register with a new master.
 const REGISTRATION: Duration = Duration::from_secs(60);
 
+/// The file with Marathon's Mesos role.
+const ROLE_FILE: &str = "/etc/marathon/conf/mesos_role";
+
 impl Run<'_> {
     /// Lends the run's connections to application handling, which may also connect to the hosts in `others`.
     pub fn connections<'r>(
@@ -86,10 +89,18 @@ impl Run<'_> {
         Ok(health::unreachable_agents(cluster, &view))
     }
 
+    /// Whether Marathon has a role, which volumes need: in the inventory, or still on a host.
+    fn may_have_volumes(&self) -> bool {
+        let marathons = self.hosts.iter().filter(|host| host.resolved.has("marathon"));
+        let mut files =
+            marathons.filter_map(|host| host.facts()?.receipt.as_ref()).flat_map(|it| it.files.keys());
+        marathon_role(self.options.cluster).is_some() || files.any(|path| path.as_str() == ROLE_FILE)
+    }
+
     /// The applications that have volumes on each agent. `None` if the cluster cannot have volumes, or Marathon does
     /// not respond.
     pub(super) fn owners_of_volumes(&mut self) -> Result<Option<Owners>, RunError> {
-        if marathon_role(self.options.cluster).is_none() {
+        if !self.may_have_volumes() {
             return Ok(None);
         }
         Ok(self.view()?.map(|view| view.owners(self.options.cluster)))
@@ -97,7 +108,7 @@ impl Run<'_> {
 
     /// Reports the applications that would lose persistent volumes if the plans were executed.
     pub(super) fn threatened_volumes(&mut self, mission: &dyn Mission) -> Result<Vec<Finding>, RunError> {
-        if marathon_role(self.options.cluster).is_none() {
+        if !self.may_have_volumes() {
             return Ok(Vec::new());
         }
         let is_accepted = self.skips(volumes::CHECK);

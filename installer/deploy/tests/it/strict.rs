@@ -106,6 +106,14 @@ fn shared_agent() -> (Bench, Vec<DesiredHost>) {
     (bench, desired)
 }
 
+fn reboot_agent(bench: &Bench, desired: &[DesiredHost]) -> Result<Done, RunError> {
+    bench.run(desired, |run| {
+        let agent = &run.hosts[1];
+        let options = RebootOptions { command: None, within: Duration::from_secs(60) };
+        Reboot::new(&bench.cluster, [(agent.desired().as_ref(), agent.facts().unwrap())], options, None)
+    })
+}
+
 fn restart(bench: &Bench, desired: &[DesiredHost], unit: &str) -> Result<String, String> {
     bench.hosts.host("a").pending = [unit.parse().unwrap()].into();
     outcome(bench.run(desired, |_| Converge { repository: None }), CHECK)
@@ -140,10 +148,15 @@ fn docker_kills_its_containers_and_a_drain_or_a_reboot_all_tasks() {
     bench.cluster.rollout.drain = Drain::Never;
     assert_eq!(restart(&bench, &desired, "docker.service").unwrap_err(), CRON);
 
-    let reboot = bench.run(&desired, |run| {
-        let agent = &run.hosts[1];
-        let options = RebootOptions { command: None, within: Duration::from_secs(60) };
-        Reboot::new(&bench.cluster, [(agent.desired().as_ref(), agent.facts().unwrap())], options, None)
-    });
-    assert_eq!(outcome(reboot, CHECK).unwrap(), both);
+    assert_eq!(outcome(reboot_agent(&bench, &desired), CHECK).unwrap(), both);
+}
+
+#[test]
+fn volumes_are_guarded_while_a_host_has_the_role_that_the_inventory_lost() {
+    let (mut bench, desired) = shared_agent();
+    bench.cluster.rollout.drain = Drain::Never;
+    let role = "/etc/marathon/conf/mesos_role".parse().unwrap();
+    bench.hosts.host("m").receipt.as_mut().unwrap().files.insert(role, model::Digest::of("db"));
+    let Err(RunError::Whole(refusals)) = reboot_agent(&bench, &desired) else { panic!("it was not refused") };
+    assert_eq!(refusals[0].name, "volumes");
 }
