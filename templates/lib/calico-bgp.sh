@@ -38,6 +38,13 @@ bgp_entries() {
         '- /node/nodes/*/nodes/*/nodes/* /key /value'
 }
 
+# stored_mesh: prints `on` or `off`.
+stored_mesh() {
+    local row
+    row=$(calico_objects bgp/v1/global/node_mesh /node '- . /enabled') || return
+    if [ "$row" = false ]; then echo off; else echo on; fi
+}
+
 # configured_sessions: prints `ADDRESS KIND AS` for each session that confd derives from etcd (bird.cfg.mesh.template of 0.20.0).
 # The kind is `mesh` or `peer`.
 configured_sessions() {

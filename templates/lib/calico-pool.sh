@@ -62,25 +62,37 @@ pool_users() {
     ' old="$1" new="$2"
 }
 
-# pool_obstacle OLD NEW: prints why the new pool cannot be stored. OLD may be empty.
+# overlapping_pools REPLACED NEW: describes the `stored_pools` on standard input that overlap with the new one, except for the networks
+# in REPLACED. Once the new pool is stored, writing it again harms no other.
 # shellcheck disable=SC2016 # a program of awk
+overlapping_pools() {
+    awk_with_networks '
+        $2 == new { is_stored = 1 }
+        NF && !index(" " replaced " ", " " $2 " ") && (within(new, $2) || within($2, new)) {
+            options = ($3 == "-" ? "" : ", ipip") ($4 == "true" ? ", nat-outgoing" : "")
+            found = found (found ? " and " : "") $2 (options ? " (" substr(options, 3) ")" : "")
+        }
+        END { if (found && !is_stored) print new " overlaps with the existing pool " found ", which no earlier run on this host declared" }
+    ' replaced="$1" new="$2"
+}
+
+# pool_obstacle OLD NEW [REPLACED]: prints why the new pool cannot be stored. OLD may be empty. REPLACED lists the networks of the
+# pools that will be deleted, by default OLD.
 pool_obstacle() {
     local pools
     pools=$(stored_pools) || return
-    printf '%s\n' "$pools" | awk_with_networks '
-        NF && $2 != old && $2 != new && (within(new, $2) || (old != "" || $6 == "false") && within($2, new)) {
-            print new " overlaps with the existing pool " $2
-        }' old="$1" new="$2"
+    printf '%s\n' "$pools" | overlapping_pools "${3-$1}" "$2"
     [[ -z $1 || $1 == "$2" ]] || pool_users "$1" "$2"
 }
 
-# block_repairs: prints the steps that make blocks, claims and pools consistent, as lines `STEP BLOCK [HOST]`.
+# block_repairs [POOL]: prints the steps that make blocks, claims and pools consistent, as lines `STEP BLOCK [HOST]`. With POOL, no
+# block of another pool is deleted.
 block_repairs() {
     local state addresses
     once stored_pools && state=$shared && once stored_blocks && state+=$'\n'$shared$'\n'$(stored_claims) || return
-    [ -n "$(decide_block_repairs "$state")" ] || return 0
+    [ -n "$(decide_block_repairs "$state" "${1-}")" ] || return 0
     addresses=$(used_addresses) || return
-    decide_block_repairs "$state"$'\n'"$addresses"
+    decide_block_repairs "$state"$'\n'"$addresses" "${1-}"
 }
 
 # `calicoctl pool remove` and `node remove` leave blocks without an owner, which both plugins fail to parse (`from_etcd_result` in
@@ -102,11 +114,11 @@ decide_block_repairs() {
                 if (!is_pooled(block) && user[block] == "") host = ""
                 for (i = 1; i <= count; i++) if (claimant[i] != host) print "unclaim", block, claimant[i]
                 if (!(block in exists)) { if (host != "") print "create", block, host }
-                else if (host == "") print "delete", block
+                else if (host == "") { if (own == "" || within(block, own) || !is_pooled(block)) print "delete", block }
                 else if (owner[block] == "") {
                     if (!count && is_pooled(block)) print "claim", block, host
                     print "assign", block, host
                 }
             }
-        }'
+        }' own="${2-}"
 }

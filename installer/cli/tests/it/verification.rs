@@ -424,6 +424,27 @@ fn an_older_copy_of_the_node_role_expects_a_line_for_each_host() {
 }
 
 #[test]
+fn an_isolated_host_fails_even_if_it_is_verified_alone() {
+    let mut world = World::of(
+        r#"
+        cluster = { name = "t", release = "lab", containerizers = ["mesos"] }
+        hosts = [
+            { name = "m1", address = "10.0.0.1", roles = ["master"] },
+            { name = "a{1..2}", address = "10.0.0.{11..12}", roles = ["agent"] },
+        ]
+        "#,
+    );
+    world.asked = vec!["a1".to_owned()];
+    for (output, level) in
+        [("no sessions", Level::Skipped), ("the mesh is off, and the host has no peer", Level::Failed)]
+    {
+        world.says("a1", "birdcl", text(output));
+        let check = world.checks().into_iter().find(|check| check.name == "bgp-established").unwrap();
+        assert_eq!(check.level, level, "{check:?}");
+    }
+}
+
+#[test]
 fn docker_and_calico_are_judged_by_what_their_programs_print() {
     let peer = |state: &str| format!("10.0.0.12 (mesh, AS 64511): {state}\n");
     let judged = |store: &str, status: &str| -> Vec<String> {

@@ -6,4 +6,5 @@ mod firewall;
 mod harness;
 mod left_hosts;
 mod mesos;
+mod routing;
 mod zookeeper;

@@ -266,6 +266,8 @@ fn the_operator_is_told_what_differs_from_the_backup() {
     assert!(!is_said(&done, other_release) && !is_said(&done, no_data), "{:#?}", done.findings);
     let mut steps = done.plans.iter().flat_map(|plan| &plan.steps);
     assert!(steps.any(|step| step.reason == "the backup may have a different value"));
+    let plans = serde_json::to_string(&done.plans).unwrap();
+    assert!(plans.contains(r#"{"kind":"superseded","name":"ip-pool","#));
 
     site.archive.manifest.release = "0.27".to_owned();
     assert!(is_said(&site.restore(&[]).unwrap(), &format!("{other_release} 0.27")));

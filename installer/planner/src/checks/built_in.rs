@@ -508,6 +508,16 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         judge: Judge::Answers(left_out::spare_members),
     },
     BuiltIn {
+        name: "bgp-peers",
+        about: "the run does not change the AS number of a peer whose session is established",
+        looks_at: "the host's peers in etcd, and BIRD's sessions",
+        why: "a mistyped number would end the working sessions of all hosts at once",
+        remedy: "correct `calico_bgp_peers`, or renumber the peer first",
+        level: Level::Failed,
+        commands: &[Apply, Restore, Rollback],
+        judge: Judge::Engine,
+    },
+    BuiltIn {
         name: "policy",
         about: "no task uses a netgroup or network that the run would remove, and no network in the \
              inventory has the same name as a different, existing network",
@@ -563,6 +573,7 @@ pub(super) const PARTS: &[Part] = &[
     Part { check: "membership", commands: &[Rollback], judge: Judge::Facts(moved_data::moved) },
     Part { check: "membership", commands: &[Restore], judge: Judge::Engine },
     Part { check: "left-members", commands: &[Restore], judge: Judge::Engine },
+    Part { check: "ip-pool", commands: &[Rollback], judge: Judge::Engine },
     Part { check: "old-secrets", commands: &[Rollback], judge: Judge::Facts(secrets::old_in_record) },
     Part {
         check: "tls-revocation",

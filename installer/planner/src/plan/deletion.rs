@@ -27,6 +27,10 @@ pub enum DeletionKind {
     User,
     /// One of Calico's address pools.
     Pool,
+    /// A host's BGP peer that an earlier inventory declared.
+    Peer,
+    /// The entries in a restored backup that the setting of this name replaces. They are unknown until it is loaded.
+    Superseded,
 }
 
 impl Deletion {
@@ -36,6 +40,8 @@ impl Deletion {
             DeletionKind::Node => "node",
             DeletionKind::User => "user",
             DeletionKind::Pool => "pool",
+            DeletionKind::Peer => "peer",
+            DeletionKind::Superseded => "superseded",
         };
         format!("{kind}:{}", self.name)
     }
@@ -47,6 +53,8 @@ impl fmt::Display for Deletion {
             DeletionKind::Node => "Calico's records of",
             DeletionKind::User => "the etcd user",
             DeletionKind::Pool => "the pool",
+            DeletionKind::Peer => "the declared BGP peer",
+            DeletionKind::Superseded => "any outdated entry that the backup has for",
         };
         write!(f, "delete {kind} {}", self.name)?;
         if !self.holds.is_empty() {

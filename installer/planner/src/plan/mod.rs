@@ -24,6 +24,7 @@ mod preview;
 pub mod reboot;
 mod reset;
 mod revocation;
+pub(crate) mod routing;
 mod step;
 mod system;
 mod tasks;

@@ -127,7 +127,7 @@ fn of_unit(
             before,
             to,
             fingerprint: *fingerprint,
-            deletes: Vec::new(),
+            deletes: super::routing::deletions(name, wanted, facts),
             write,
             after,
             is_last,

@@ -27,7 +27,7 @@ impl Restoration<'_> {
     ) -> Result<HostPlan, PlanError> {
         let mut steps = self.own_steps(desired, facts);
         let mut of_apply = plan::plan(desired, &self.after_replacement(desired, facts), packages)?;
-        of_apply.steps.iter_mut().for_each(|step| self.correct_reason(desired, facts, step));
+        of_apply.steps.iter_mut().for_each(|step| self.adapt(desired, facts, step));
         steps.extend(of_apply.steps);
         steps.sort_by_cached_key(|step| self.phase(desired, step));
         Ok(HostPlan { unhealthy: of_apply.unhealthy, ..HostPlan::new(desired.host.clone(), steps) })
@@ -127,16 +127,19 @@ impl Restoration<'_> {
     }
 
     /// A restore reuses the steps that `apply` would plan. This rewrites the reason shown for such a step, where the
-    /// usual reason would be wrong for a restore.
-    fn correct_reason(&self, desired: &DesiredHost, facts: &Facts, step: &mut Step) {
+    /// usual reason would be wrong for a restore, and adds what the step deletes from the restored data.
+    fn adapt(&self, desired: &DesiredHost, facts: &Facts, step: &mut Step) {
         if let Action::SetPolicy(action) = &mut step.action {
             plan::policy::compare_with_present(action, desired, facts);
             "the backup may have different rules".clone_into(&mut step.reason);
         }
         let unit = desired.units.iter().find(|unit| Some(&unit.name) == step.action.starts_unit());
         let Some(unit) = unit.filter(|unit| self.concerned.contains(&unit.role)) else { return };
-        match step.action {
-            Action::Set(_) => "the backup may have a different value".clone_into(&mut step.reason),
+        match &mut step.action {
+            Action::Set(set) => {
+                set.deletes.extend(plan::routing::superseded(&set.setting));
+                "the backup may have a different value".clone_into(&mut step.reason);
+            }
             Action::Restart(_) if unit.ends_tasks.is_some() => step.reason += "; this kills its tasks",
             _ => {}
         }

@@ -12,6 +12,9 @@ use model::diagnostic::quantity;
 /// The maximum number of failed sessions that are listed for one host.
 const MOST: usize = 10;
 
+/// What a script prints if the host would have no session even with all other hosts running.
+const ISOLATED: &str = "the mesh is off, and the host has no peer";
+
 pub(super) fn judge(
     proof: &Proof<'_>,
     expected: &LineForEach,
@@ -37,7 +40,12 @@ pub(super) fn judge(
         down.truncate(MOST);
         down.push(format!("and {more} more"));
     }
+    let is_alone = proof.cluster.with_role(expected.role.as_str()).nth(1).is_none();
     match sessions.len() {
+        0 if !is_alone && output.trim() == ISOLATED => (Level::Failed, ISOLATED.to_owned()),
+        0 if !is_alone && others.is_empty() => {
+            (Level::Skipped, format!("no other host in the run has the role {}", expected.role.value))
+        }
         0 if others.is_empty() => {
             (Level::Skipped, format!("no other host has the role {}", expected.role.value))
         }

@@ -4,6 +4,7 @@ use super::{Bench, INVENTORY};
 use deploy::host::memory::MemoryHost;
 use facts::FactsQuery;
 use planner::checks::Command;
+use planner::plan::Action;
 
 /// A cluster whose first master runs with one table of variables, and is planned with another.
 fn changed(masters: u8, before: &str, after: &str) -> Bench {
@@ -78,4 +79,34 @@ fn a_rollback_keeps_the_data_directories_that_the_host_uses() {
     }
     let harmless = changed(1, "mesos_log_dir = '/srv/moved'\nzookeeper_tick_time = 3000", "");
     assert_eq!(harmless.problems(Command::Rollback), []);
+}
+
+#[test]
+fn a_plan_deletes_only_the_pool_and_the_peers_that_an_applied_inventory_declared() {
+    let deletions = |bench: &Bench| {
+        let steps = bench.plans().remove(1).unwrap().steps.into_iter();
+        let all =
+            steps.flat_map(|step| if let Action::Set(set) = step.action { set.deletes } else { Vec::new() });
+        Vec::from_iter(all.map(|deletion| deletion.to_string())).join("; ")
+    };
+    for (before, after, expected) in [
+        ("", "ip_pool_ipip = true", ""),
+        ("ip_pool = '192.168.0.0/24'\nip_pool_ipip = true", "", "delete the pool 192.168.0.0/24: ipip"),
+        (
+            "",
+            "ip_pool = '10.9.0.0/24'",
+            "delete the pool 192.168.0.0/16: its address blocks outside 10.9.0.0/24",
+        ),
+        (
+            "calico_bgp_peers = { '10.0.1.1' = 65001, '10.0.1.10' = 65001 }",
+            "calico_bgp_peers = { '10.0.1.10' = 65002 }",
+            "delete the declared BGP peer 10.0.1.1: AS 65001",
+        ),
+    ] {
+        let [old, mut new] = [before, after].map(|vars| Bench::with(&format!("{INVENTORY}[vars]\n{vars}")));
+        assert_eq!(deletions(&new), "", "a first run: {after}");
+        let host = MemoryHost::settled(&old.desired[1], "t", [10, 0, 0, 11].into());
+        *new.facts("a1") = host.facts(&FactsQuery::about(&new.desired[1]));
+        assert_eq!(deletions(&new), expected);
+    }
 }

@@ -88,6 +88,13 @@ pub(super) fn the_mesh_stays_on_until_the_peers_are_established(lab: &mut Lab) {
         lab.apply().exit(0);
         await_sessions(lab, ["Mesh_10_0_2_12", "Mesh_10_0_1_11"]);
     };
+    set_peers(lab, [ROUTERS[0], "'10.0.2.1' = 65002"]);
+    lab.apply().exit(4).assert_check("bgp-peers", "agent-2", &["10.0.2.1 is established with AS 65001"]);
+    set_peers(lab, ["", ""]);
+    lab.unset("vars", "calico_bgp_mesh");
+    let run = lab.run("apply", &["--yes", "--limit", "agent-2"]).exit(1);
+    assert!(run.error("agent-2").contains("the mesh is off"), "{run}");
+    await_sessions(lab, ROUTER_SESSIONS);
     return_to_mesh(lab);
 
     set_peers(lab, ROUTERS);

@@ -12,6 +12,12 @@ fn allocate(lab: &Lab, count: usize) {
     lab.on("agent-1", &format!("echo '{request}' | ETCD_AUTHORITY=127.0.0.1:379 /calico/calico_mesos"));
 }
 
+/// A script that succeeds if etcd returns a directory of Calico's, and `text` is not in it.
+fn is_absent_from(directory: &str, text: &str) -> String {
+    let query = format!("curl -fsS '127.0.0.1:379/v2/keys/calico/{directory}?recursive=true'");
+    format!(r#"stored=$({query}) && ! echo "$stored" | grep -F {text}"#)
+}
+
 /// Version 0.5.0 ran this command with permissions that did not cover the other hosts' blocks.
 pub(super) fn the_damage_of_a_removal_is_repaired(lab: &mut Lab) {
     let (status, output) = lab.try_on("agent-2", &format!("{CALICOCTL} pool remove 192.168.0.0/25"));
@@ -62,8 +68,7 @@ pub(super) fn a_pool_is_replaced_only_while_unused(lab: &mut Lab) {
     );
     lab.apps("remove", &["/web", "/second", "/third"]).exit(0);
     for agent in AGENTS {
-        let endpoints = format!("curl -s 127.0.0.1:379/v2/keys/calico/v1/host/{agent}?recursive=true");
-        lab.eventually_on(agent, "no endpoints", &format!("! {endpoints} | grep ipv4_nets"));
+        lab.eventually_on(agent, "no endpoints", &is_absent_from(&format!("v1/host/{agent}"), "ipv4_nets"));
     }
     lab.on(
         "agent-2",
@@ -76,5 +81,5 @@ pub(super) fn a_pool_is_replaced_only_while_unused(lab: &mut Lab) {
     launch(lab, "/web", &[]).exit(0);
     let addresses = reached_from_office(lab, 2);
     assert!(addresses.iter().all(|address| address.starts_with("10.200.0.")), "{addresses:?}");
-    lab.on("agent-1", "! curl -s '127.0.0.1:379/v2/keys/calico/ipam?recursive=true' | grep -F 192.168.");
+    lab.on("agent-1", &is_absent_from("ipam", "192.168."));
 }
