@@ -7,7 +7,7 @@
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
 use std::time::{Duration, Instant};
 
-use super::{HostError, Reconnect, store};
+use super::{Attempts, HostError, Reconnect, store};
 use facts::{CACHE_DIR, Nonce, STATE_DIR};
 use model::diagnostic::{Explain as _, beginning};
 use planner::plan::CONFIRM_SCRIPT;
@@ -100,7 +100,7 @@ impl<'a> Connection<'a> {
     }
 
     fn session(&mut self) -> Result<&mut dyn Session, TransportError> {
-        let session = self.session.take().map_or_else(|| (self.again)(), Ok)?;
+        let session = self.session.take().map_or_else(|| (self.again)(Attempts::Several), Ok)?;
         Ok(&mut **self.session.insert(session))
     }
 
@@ -265,21 +265,22 @@ impl<'a> Connection<'a> {
         let mut retries = 0;
         while retries < RETRIES {
             retries += 1;
-            let connected = (self.again)().map_err(HostError::from).and_then(|mut session| {
-                // Fetch the interrupted command's result before taking the lock again, because taking the lock deletes
-                // that result from the host.
-                if let (Interrupted::Work { rejoin, until }, None) = (interrupted, &rejoined) {
-                    let begun = Instant::now();
-                    let answer = session.run(rejoin);
-                    if begun.elapsed() >= MIN_PROGRESS_WAIT && begun < until {
-                        retries = 0;
+            let connected =
+                (self.again)(Attempts::Several).map_err(HostError::from).and_then(|mut session| {
+                    // Fetch the interrupted command's result before taking the lock again, because taking the lock deletes
+                    // that result from the host.
+                    if let (Interrupted::Work { rejoin, until }, None) = (interrupted, &rejoined) {
+                        let begun = Instant::now();
+                        let answer = session.run(rejoin);
+                        if begun.elapsed() >= MIN_PROGRESS_WAIT && begun < until {
+                            retries = 0;
+                        }
+                        rejoined = Some(answer?);
                     }
-                    rejoined = Some(answer?);
-                }
-                let locked =
-                    self.holder.as_ref().map(|holder| lock(&mut *session, holder, LOCK_SECONDS.1, None));
-                Ok((session, locked.transpose()?.and_then(|locked| locked.left)))
-            });
+                    let locked =
+                        self.holder.as_ref().map(|holder| lock(&mut *session, holder, LOCK_SECONDS.1, None));
+                    Ok((session, locked.transpose()?.and_then(|locked| locked.left)))
+                });
             match connected {
                 Ok((session, None)) => {
                     self.session = Some(session);

@@ -11,7 +11,16 @@ use transport::{Command, Session, TransportError};
 use super::HostError;
 
 /// Opens another session with a host.
-pub type Reconnect<'c> = dyn Fn() -> Result<Box<dyn Session>, TransportError> + Send + 'c;
+pub type Reconnect<'c> = dyn Fn(Attempts) -> Result<Box<dyn Session>, TransportError> + Send + 'c;
+
+/// How many connections a [`Reconnect`] may make to a host that rejects them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Attempts {
+    /// For callers that wait for a long time. A firewall that limits SSH connections also counts the rejected ones.
+    One,
+    /// For a host that was reachable a moment ago.
+    Several,
+}
 
 /// The extra time that a host gets to revert unconfirmed changes, once the timeout for confirming them has passed. If
 /// the host is still unreachable after that, the run fails with `HostError::CutOff`.
@@ -42,7 +51,8 @@ impl Armed {
         let mut first = None;
         let mut pauses = PAUSES.into_iter();
         loop {
-            let error = match try_confirm(reconnect) {
+            let attempts = if begun.elapsed() < within { Attempts::Several } else { Attempts::One };
+            let error = match try_confirm(reconnect, attempts) {
                 Ok(true) => return Ok(()),
                 Ok(false) => {
                     let why = match first {
@@ -68,9 +78,9 @@ impl Armed {
 }
 
 /// Tries to confirm the changes over a new connection. Returns `false` if the host has already undone them.
-fn try_confirm(reconnect: &Reconnect<'_>) -> Result<bool, String> {
+fn try_confirm(reconnect: &Reconnect<'_>, attempts: Attempts) -> Result<bool, String> {
     let script = format!("{CONFIRM_SCRIPT}\nconfirm \"$1\"");
-    let output = reconnect()
+    let output = reconnect(attempts)
         .and_then(|mut session| session.run(&Command::script(&script, [STATE_DIR])))
         .map_err(|error| error.explanation().headline().to_owned())?;
     match String::from_utf8_lossy(&output.stdout).trim() {

@@ -18,7 +18,7 @@ mod wait;
 
 pub use connections::Connections;
 pub use error::{HostError, relevant_lines, until_last_failure};
-pub use guard::Reconnect;
+pub use guard::{Attempts, Reconnect};
 pub use remote::{RemoteHost, RemoteHosts};
 pub(crate) use wait::Reminder;
 pub use wait::await_healthy;

@@ -9,14 +9,19 @@ use transport::{Command, Output};
 use super::connection::Connection;
 use super::error::{Tail, command_cause};
 use super::guard::pause;
-use super::{Cancel, HostError, Progress};
+use super::{Attempts, Cancel, HostError, Progress};
 
 /// The timeout for each command that is run during a reboot. It is needed because a host that is shutting down does not
 /// always close its connections.
 const ANSWER: Duration = Duration::from_secs(30);
 
-/// The minimum and maximum pause between connection attempts.
-const PAUSES: (Duration, Duration) = (Duration::from_secs(2), Duration::from_secs(10));
+/// The seconds before each of the first connection attempts. Common limits, such as `ufw limit`, reject the sixth
+/// connection in 30 s.
+const FIRST_PAUSES: [u64; 5] = [3, 4, 5, 8, 10];
+
+/// The seconds before the later attempts, in a cycle. Such a limit also counts rejected attempts, so only the long pause
+/// lifts it.
+const LATER_PAUSES: [u64; 6] = [10, 35, 10, 10, 10, 10];
 
 /// Reboots the host. On success, `connection` is connected to the rebooted host and holds the lock again.
 pub(super) fn reboot(
@@ -35,9 +40,13 @@ pub(super) fn reboot(
         return Err(HostError::command("systemctl reboot", &output));
     }
     let begun = Instant::now();
+    let mut pauses = pauses();
     loop {
-        pause((begun.elapsed() / 10).clamp(PAUSES.0, PAUSES.1));
-        let answer = connection.again()()
+        let seconds = 0..pauses.next().unwrap_or_default();
+        for _ in seconds.take_while(|_| !cancel.is_cancelled() && begun.elapsed() < within) {
+            pause(Duration::from_secs(1));
+        }
+        let answer = connection.again()(Attempts::One)
             .map_err(HostError::from)
             .and_then(|mut session| Ok((boot_id(&session.run(&ask_boot)?)?, session)));
         let why = match answer {
@@ -60,9 +69,25 @@ pub(super) fn reboot(
     }
 }
 
+fn pauses() -> impl Iterator<Item = u64> {
+    FIRST_PAUSES.into_iter().chain(LATER_PAUSES.into_iter().cycle())
+}
+
 /// Extracts the boot ID as the last word of the output, because login scripts may print text before it.
 fn boot_id(output: &Output) -> Result<String, HostError> {
     let text = String::from_utf8_lossy(&output.stdout);
     let id = text.split_whitespace().next_back().filter(|_| output.success());
     id.map(str::to_owned).ok_or_else(|| HostError::command(format!("cat {BOOT_ID}"), output))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_attempts_stay_below_a_connection_limit_and_let_it_expire() {
+        let pauses: Vec<u64> = pauses().take(100).collect();
+        assert!(pauses.windows(5).all(|between_six| between_six.iter().sum::<u64>() >= 30));
+        assert!(pauses.windows(7).all(|some| some.iter().any(|pause| *pause > 30)));
+    }
 }

@@ -10,7 +10,7 @@ use super::busy::repeat_while_busy;
 use super::connection::{Connection, Locked, nonce};
 use super::connections::run_procedure;
 use super::error::Tail;
-use super::guard::{Armed, Reconnect};
+use super::guard::{Armed, Attempts, Reconnect};
 use super::reboot::reboot;
 use super::store::{self, RECORDS};
 use super::stream::Stream;
@@ -78,7 +78,10 @@ impl<C: Connector> RemoteHosts<C> {
 impl<C: Connector> Connect for RemoteHosts<C> {
     fn connect(&self, host: &HostName) -> Result<Box<dyn Host + '_>, HostError> {
         let (session, name) = (self.connector.connect(host)?, host.clone());
-        let reconnect = Box::new(move || self.connector.reconnect(&name));
+        let reconnect = Box::new(move |attempts| match attempts {
+            Attempts::One => self.connector.connect(&name),
+            Attempts::Several => self.connector.reconnect(&name),
+        });
         let host = RemoteHost::new(session, reconnect, &self.run, self.cancel.clone());
         let (kept, drains) = (Arc::clone(&self.kept), Arc::clone(&self.drains));
         Ok(Box::new(RemoteHost { others: Some(self), kept, drains, ..host }))

@@ -174,7 +174,7 @@ mod tests {
     }
 
     fn line(bytes: usize) -> Connection<'static> {
-        Connection::new(Box::new(FlakySession(bytes)), Box::new(move || Ok(Box::new(FlakySession(bytes)))))
+        Connection::new(Box::new(FlakySession(bytes)), Box::new(move |_| Ok(Box::new(FlakySession(bytes)))))
     }
 
     #[test]

@@ -206,7 +206,7 @@ impl Connect for Among<'_> {
             _ if host.as_str() != LIAR => self.0.connect(host),
             Some(lie) => Ok(Box::new(RemoteHost::new(
                 Box::new(Lying(lie.clone())),
-                Box::new(|| Err(TransportError::unreachable("no answer"))),
+                Box::new(|_| Err(TransportError::unreachable("no answer"))),
                 "run",
                 Cancel::default(),
             ))),

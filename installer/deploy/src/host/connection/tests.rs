@@ -67,7 +67,7 @@ fn with<T>(
     let open = |left| -> Result<Box<dyn Session>, TransportError> {
         Ok(Box::new(Noted { answers: Arc::clone(&answers), log: Arc::clone(&log), left }))
     };
-    let mut connection = Connection::new(open("").unwrap(), Box::new(move || open(left)));
+    let mut connection = Connection::new(open("").unwrap(), Box::new(move |_| open(left)));
     connection.lock("me", &Command::new("true")).unwrap();
     let result = action(&mut connection).map_err(|error| error.explanation().to_string());
     drop(connection);
@@ -155,7 +155,7 @@ fn only_a_transfer_waits_for_the_end_of_an_outage() {
         let answers: Answers = Arc::new(Mutex::new([lost(), said("")].into()));
         let open = || Box::new(Noted { answers: Arc::clone(&answers), log: Arc::default(), left: "" });
         let tries = AtomicU32::new(0);
-        let again = || -> Result<Box<dyn Session>, TransportError> {
+        let again = |_| -> Result<Box<dyn Session>, TransportError> {
             match tries.fetch_add(1, Ordering::SeqCst) < failures {
                 true => Err(TransportError::unreachable("no route")),
                 false => Ok(open()),
@@ -167,4 +167,16 @@ fn only_a_transfer_waits_for_the_end_of_an_outage() {
     assert!(through(4, Interrupted::Transfer));
     assert!(!through(5, Interrupted::Transfer));
     assert!(!through(1, Interrupted::Question));
+}
+
+#[test]
+fn a_rebooting_host_gets_one_connection_for_each_attempt() {
+    let answers: Answers = Arc::new(Mutex::new([said("old-boot"), lost(), said("new-boot")].into()));
+    let open = || Box::new(Noted { answers: Arc::clone(&answers), log: Arc::default(), left: "" });
+    let again = |attempts| -> Result<Box<dyn Session>, TransportError> {
+        assert_eq!(attempts, Attempts::One);
+        Ok(open())
+    };
+    let mut connection = Connection::new(open(), Box::new(again));
+    crate::host::reboot::reboot(&mut connection, Duration::ZERO, &Default::default(), &mut |_| {}).unwrap();
 }
