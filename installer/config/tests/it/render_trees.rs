@@ -527,6 +527,9 @@ fn only_two_agents_are_rendered_in_full_whatever_their_roles_and_routing() {
         let hosts = testkit::fixtures::rendered(&inventory, &Data::built_in()).unwrap();
         // The first agent also applies the cluster's settings, so the second one is the original.
         for copy in &hosts[3..] {
+            for (path, file) in copy.files.iter().filter(|(path, _)| path.as_str().ends_with(".xml")) {
+                assert!(Arc::ptr_eq(file, &hosts[2].files[path]), "{path} reads only exports of the cluster");
+            }
             assert!(Arc::ptr_eq(&copy.scripts, &hosts[2].scripts), "{vars}: {}", copy.host);
             assert_eq!(copy.system.as_ptr(), hosts[2].system.as_ptr(), "the lists of clients are shared");
         }

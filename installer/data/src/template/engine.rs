@@ -247,10 +247,17 @@ fn settings(words: &[Value], kwargs: Kwargs, _: &State) -> TeraResult<Value> {
 
 /// The test `having(package, min, below, supports)`: whether `cluster.packages` fulfils a [`PackageCondition`].
 fn having(packages: Value, kwargs: Kwargs, _: &State) -> TeraResult<bool> {
-    let packages = serde_json::to_value(&packages).and_then(serde_json::from_value);
+    let condition = kwargs.deserialize::<PackageCondition>()?;
+    // A template can be rendered for each host, so convert only the one package if possible.
+    let name = condition.package.as_str();
+    let packages = match packages.get_from_path(name) {
+        Some(package) => serde_json::to_value(BTreeMap::from([(name, package)])),
+        None => serde_json::to_value(&packages),
+    };
+    let packages = packages.and_then(serde_json::from_value);
     let packages =
         packages.map_err(|_| Error::message("the `having` test applies only to `cluster.packages`"))?;
-    Ok(kwargs.deserialize::<PackageCondition>()?.holds(&packages))
+    Ok(condition.holds(&packages))
 }
 
 /// The test `matching(pat)`: whether a regular expression matches the whole text.
@@ -438,7 +445,9 @@ mod tests {
         let text = "[% if vars.a and x.vars %]{{ vars.b.c }}[% endif %][% include 'part.tera' %]";
         let members = |text: &str, name| parse(text, "{{ vars.d }}").unwrap().members(name);
         assert_eq!(members(text, "vars"), Some(["a", "b", "d"].map(str::to_owned).into()));
-        assert_eq!(members("{{ vars['a'] }}", "vars"), None);
+        assert_eq!(members("{{ vars['a-b'] }}", "vars"), Some(["a-b", "d"].map(str::to_owned).into()));
+        assert_eq!(members("{{ vars['a' ~ b] }}", "vars"), None);
+        assert_eq!(members("{{ vars[a] }}", "vars"), None);
         let tested = parse("[% if vars.a %]{{ vars.b }}[% endif %]", "").unwrap();
         assert_eq!(tested.printed_members("vars"), Some(["b".to_owned()].into()));
         assert_eq!(members("vars [# vars #]", "tls"), Some(BTreeSet::new()));

@@ -65,13 +65,21 @@ pub(super) fn members(text: &str, name: &str, in_conditions: bool) -> Option<BTr
             tag[*at].kind == Kind::Name && tag[*at].text == name && !is_member
         };
         for at in (0..tag.len()).filter(reads) {
-            match tag.get(at + 1..at + 3) {
-                Some([dot, member]) if dot.text == "." => members.insert(member.text.to_owned()),
-                _ => return None,
-            };
+            members.insert(member(&tag[at + 1..])?.to_owned());
         }
     }
     Some(members)
+}
+
+/// The field that `.field` or `["field"]` at the start of `tokens` selects.
+fn member<'a>(tokens: &[Token<'a>]) -> Option<&'a str> {
+    match tokens {
+        [Token { text: ".", .. }, field, ..] => Some(field.text),
+        [Token { text: "[", .. }, Token { kind: Kind::Text, text, .. }, Token { text: "]", .. }, ..] => {
+            text.get(1..text.len() - 1).filter(|field| !field.contains('\\'))
+        }
+        _ => None,
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
