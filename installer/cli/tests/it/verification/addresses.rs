@@ -13,9 +13,13 @@ fn task(id: &str, host: &str, address: &str, second: u8) -> Value {
 
 /// What `addresses-held` sees. The master knows all tasks but `web.ended`, and `a1` is its only active agent.
 fn seen(tasks: &[Value], endpoints: &[(&str, &str)]) -> Vec<String> {
-    let mut world = World::of(MASTERS);
+    seen_with_name("a1", tasks, endpoints)
+}
+
+fn seen_with_name(announced: &str, tasks: &[Value], endpoints: &[(&str, &str)]) -> Vec<String> {
+    let mut world = World::of(&format!("{MASTERS}vars.mesos_agent_hostname = '{announced}'"));
     let known = Vec::from_iter(tasks.iter().filter(|task| task["id"] != "web.ended"));
-    let agents = json!([{"hostname": "a1", "active": true}, {"hostname": "m1", "active": false}]);
+    let agents = json!([{"hostname": announced, "active": true}, {"hostname": "m1", "active": false}]);
     world.says(
         "m2",
         "/state",
@@ -77,4 +81,11 @@ fn tasks_that_start_or_end_or_have_other_addresses_pass() {
         seen(&tasks, &endpoints),
         ["Passed: Calico routes to 3 containers, each with a unique address"]
     );
+}
+
+#[test]
+fn a_task_is_matched_with_its_endpoint_if_its_agent_announces_an_address() {
+    let tasks = [task("web.1", "10.0.0.11", "192.168.0.1", 0)];
+    assert!(seen_with_name("10.0.0.11", &tasks, &[("a1", "192.168.0.1")])[0].starts_with("Passed"));
+    assert!(seen_with_name("10.0.0.11", &tasks, &[])[0].starts_with("Failed"));
 }

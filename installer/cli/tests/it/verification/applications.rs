@@ -148,3 +148,24 @@ fn a_full_pool_or_disk_fails_only_the_applications_that_it_stops() {
     let disk = finding(Value::Null, "enough", "/var/lib/docker\n");
     assert!(disk.fails() && disk.seen.contains("/var/lib/docker on a1 is full"), "{disk:?}");
 }
+
+#[test]
+fn an_agent_that_announces_its_address_is_registered_and_has_its_tasks() {
+    let mut world = World::healthy();
+    world.cluster = World::of(&format!("{MASTERS}vars.mesos_agent_hostname = '{{address}}'")).cluster;
+    let mut state =
+        super::master_state([json!({"hostname": "10.0.0.11", "active": true, "attributes": {"rack": "a"}})]);
+    state["elected_time"] = json!(0.5);
+    world.says("m2", "/state", http(&state));
+    let mut unknown = task("web.1", "old", "TASK_RUNNING");
+    unknown["host"] = json!("10.0.0.11");
+    world.says(
+        "m3",
+        &Call::apps().path,
+        http(&json!({"apps": [{"id": "/web", "instances": 1, "tasks": [unknown]}]})),
+    );
+    world.says("m3", "date +%s", text("120"));
+    let finding = |name: &str| world.checks().into_iter().find(|finding| finding.name == name).unwrap();
+    assert_eq!(finding("mesos-agent-registered").level, Level::Passed);
+    assert_eq!(finding("tasks-known").host.unwrap().as_str(), "a1");
+}

@@ -2,7 +2,7 @@
 
 use jiff::SignedDuration;
 
-use super::{Bench, INVENTORY};
+use super::{Bench, INVENTORY, listener};
 use config::receipt::Receipt;
 use facts::Network;
 
@@ -82,4 +82,64 @@ fn a_foreign_unit_excludes_only_a_host_that_does_not_run_it_for_us_yet() {
     receipt.units = ["zookeeper.service", "etcd.service"].map(|name| name.parse().unwrap()).into();
     bench.facts("m1").receipt = Some(receipt);
     assert_eq!(seen(&bench), [format!("warn {unit}")]);
+}
+
+#[test]
+fn every_packaged_unit_is_guarded_in_every_directory_that_overrides_it() {
+    let mut bench = Bench::new();
+    for (host, file, level) in [
+        ("m1", "/etc/systemd/system/mesos-master.service", "exclude"),
+        ("a1", "/etc/systemd/system/mesos-slave.service", "exclude"),
+        ("a1", "/etc/systemd/system/mesos-slave.service.d/old.conf", "warn"),
+        ("m1", "/usr/local/lib/systemd/system/etcd.service", "exclude"),
+        ("m1", "/run/systemd/system/marathon.service", "exclude"),
+        ("m1", "/etc/systemd/system/mesos-dns.service", "exclude"),
+        ("a1", "/etc/systemd/system/docker.service", "exclude"),
+        ("a1", "/usr/local/lib/systemd/system/calico.service", ""),
+    ] {
+        bench.facts(host).environment.foreign_unit_files.push(file.to_owned());
+        assert_eq!(bench.findings().split(" unit-files ").next(), Some(level), "{file}");
+        bench.facts(host).environment.foreign_unit_files.clear();
+    }
+}
+
+#[test]
+fn clients_and_peers_behind_dockers_bridge_are_reported() {
+    for line in
+        ["access.clients.marathon_port = ['172.17.0.7']", "vars.calico_bgp_peers = { '172.17.0.7' = 65001 }"]
+    {
+        let found = Bench::with(&format!("{INVENTORY}{line}")).findings();
+        assert!(found.contains("warn ip-pool a1: the client or peer 172.17.0.7/32 is inside"), "{found}");
+    }
+    let tasks = Bench::with(&format!("{INVENTORY}access.clients.marathon_port = ['192.168.7.0/24']"));
+    assert_eq!(tasks.findings(), "");
+}
+
+#[test]
+fn a_local_dns_cache_can_stay_on_loopback() {
+    let mut bench = Bench::with(&INVENTORY.replace(r#"["agent"]"#, r#"["agent", "task-dns"]"#));
+    bench.facts("a1").environment.listeners = vec![listener(53, Some("dnsmasq.service"))];
+    let found = bench.findings();
+    assert!(found.contains("`bind-interfaces`") && !found.contains("another port"), "{found}");
+}
+
+#[test]
+fn admitting_every_address_is_a_warning_until_the_cluster_is_installed() {
+    let mut bench =
+        Bench::with(&format!("{INVENTORY}access = {{ firewall = 'nftables', from = ['0.0.0.0/0'] }}"));
+    bench.skip.remove("exposure");
+    assert!(bench.findings().starts_with("warn exposure the cluster: `from` admits every address"));
+    for host in ["m1", "a1", "a2"] {
+        bench.facts(host).receipt = Some(Receipt::new("t", host.parse().unwrap()));
+    }
+    assert_eq!(bench.findings(), "");
+}
+
+#[test]
+fn more_clients_than_a_receipt_holds_exclude_a_host_with_firewalld() {
+    let clients = Vec::from_iter((0..500).map(|n| format!("10.9.{}.{}", n / 250, n % 250)));
+    let mut bench = Bench::with(&format!("{INVENTORY}access.clients.marathon_port = {clients:?}"));
+    assert!(bench.findings().starts_with("warn firewalld m1: the host has 5"));
+    bench.facts("m1").system.firewall = Some(facts::Firewall::default());
+    assert!(bench.findings().starts_with("exclude firewalld m1: the host has 5"));
 }
