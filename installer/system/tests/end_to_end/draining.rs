@@ -20,9 +20,12 @@ pub(crate) fn tasks_run_elsewhere_before_their_agent_gets_other_attributes(mut l
         "curl -fsS http://$(hostname -I | cut -d ' ' -f 1):5050/metrics/snapshot | grep -E 'slaves_active\":2'",
     );
 
+    let announced = lab.address(102);
     let hosts = lab.inventory["hosts"].as_array_mut().unwrap();
     let agent = hosts.iter_mut().find(|host| host["name"].as_str() == Some("agent-1")).unwrap();
     agent.as_table_mut().unwrap().insert("attributes".to_owned(), toml::toml! { rack = "b" }.into());
+    let vars = agent.as_table_mut().unwrap().entry("vars").or_insert_with(|| toml::Table::new().into());
+    vars.as_table_mut().unwrap().insert("mesos_agent_hostname".to_owned(), "{address}".into());
     lab.set("rollout", "drain", "never");
     let lost = reason(&lab.run("plan", &[]).exit(0).events, "restart");
     assert!(lost.contains("this kills tasks: web.") && lost.matches("web.").count() == 5, "{lost}");
@@ -41,7 +44,7 @@ pub(crate) fn tasks_run_elsewhere_before_their_agent_gets_other_attributes(mut l
     );
     lab.on("agent-2", five);
     lab.on("agent-1", "! pgrep -xf 'sleep 360001'");
-    assert_eq!(lab.registered_agents(1), ["agent-1", "agent-2"]);
+    assert_eq!(lab.registered_agents(1), [announced.as_str(), "agent-2"]);
     lab.run("verify", &[]).exit(0);
     a_running_node_keeps_its_record_or_gets_it_back(&mut lab);
     an_agent_without_the_role_leaves_its_tasks_to_others(&mut lab, five);
