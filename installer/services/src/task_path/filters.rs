@@ -10,6 +10,8 @@ const OWN_TABLE: &str = "inet calico-mesos-install";
 const MANUAL: &str = "docs/network.md#your-own-firewall";
 /// The number of chains that one message lists.
 const MOST: usize = 4;
+/// Bounds the work for a table with very many chains.
+const MOST_HOOKS: usize = 20;
 
 /// The packets of a task's connection.
 #[derive(Debug, Clone, Copy)]
@@ -17,13 +19,15 @@ pub(super) enum Traffic {
     /// To a port of the host, with these protocols.
     ToHost(&'static [&'static str], u16),
     FromHost,
+    /// The replies to the host's connections.
+    Replies,
     Forwarded,
 }
 
 impl Traffic {
     fn hook(self) -> &'static str {
         match self {
-            Self::ToHost(..) => "input",
+            Self::ToHost(..) | Self::Replies => "input",
             Self::FromHost => "output",
             Self::Forwarded => "forward",
         }
@@ -45,6 +49,10 @@ impl Traffic {
                 protocols.iter().map(with).collect()
             }
             Self::FromHost => vec![to],
+            Self::Replies => vec![(
+                format!("{} ct state established", from.0),
+                format!("{} -m conntrack --ctstate ESTABLISHED", from.1),
+            )],
             Self::Forwarded => vec![from, to],
         }
     }
@@ -67,25 +75,31 @@ struct Suspect {
 
 impl Listings {
     /// Explains the likely cause of blocked traffic. A packet must pass every table, so all suspects are listed.
-    pub(super) fn blame(&self, traffic: Traffic) -> Explanation {
+    pub(super) fn blame(&self, blocked: &[Traffic]) -> Explanation {
         let tables = nft_tables(&self.nft);
         let own_input = tables.get(OWN_TABLE).and_then(|table| table.0.get("input"));
         let is_outdated = own_input.is_some_and(|rules| !rules.iter().any(|rule| rule.contains("\"cali*\"")));
-        if is_outdated && matches!(traffic, Traffic::ToHost(..)) {
+        if is_outdated && matches!(blocked, [Traffic::ToHost(..)]) {
             return Explanation::new(
                 "the loaded firewall does not have `cali*` among its `firewall_task_interfaces`",
                 "Run `calico-mesos-install apply`.",
             );
         }
         let (iptables, legacy) = (iptables_table(&self.iptables), iptables_table(&self.iptables_legacy));
-        let mut suspects = Vec::from_iter(iptables.iptables_suspect("iptables", traffic));
-        suspects.extend(legacy.iptables_suspect("iptables-legacy", traffic).filter(|_| legacy != iptables));
-        for (name, table) in tables.iter().filter(|(name, _)| ![OWN_TABLE, "inet firewalld"].contains(name)) {
-            // nft also lists iptables' table, but iptables cannot read it any more once nft has changed it.
-            let is_of_iptables =
-                *name == "ip filter" && table.0.keys().all(|chain| iptables.0.contains_key(chain));
-            if !is_of_iptables {
-                suspects.extend(table.nft_suspects(name, traffic));
+        let mut suspects = Vec::new();
+        for &traffic in blocked {
+            suspects.extend(iptables.iptables_suspect("iptables", traffic));
+            suspects
+                .extend(legacy.iptables_suspect("iptables-legacy", traffic).filter(|_| legacy != iptables));
+            for (name, table) in
+                tables.iter().filter(|(name, _)| ![OWN_TABLE, "inet firewalld"].contains(name))
+            {
+                // nft also lists iptables' table, but iptables cannot read it any more once nft has changed it.
+                let is_of_iptables =
+                    *name == "ip filter" && table.0.keys().all(|chain| iptables.0.contains_key(chain));
+                if !is_of_iptables {
+                    suspects.extend(table.nft_suspects(name, traffic));
+                }
             }
         }
         if suspects.is_empty() {
@@ -180,7 +194,8 @@ impl<'a> Table<'a> {
     fn nft_suspects(&self, table: &str, traffic: Traffic) -> Vec<Suspect> {
         let hook = format!("type filter hook {} ", traffic.hook());
         let hooked = self.0.iter().filter(|(_, lines)| lines.iter().any(|line| line.contains(&hook)));
-        let dropping = hooked.take(MOST).filter(|(chain, _)| self.may_drop(chain, &mut BTreeSet::new()));
+        let dropping =
+            hooked.take(MOST_HOOKS).filter(|(chain, _)| self.may_drop(chain, &mut BTreeSet::new()));
         let suspect = |(chain, _)| {
             let rules = traffic.conditions().into_iter();
             let rules = rules.map(|(condition, _)| format!("insert rule {table} {chain} {condition} accept"));
@@ -228,7 +243,7 @@ mod tests {
     fn command(nft: &str, iptables: &str, traffic: Traffic) -> String {
         let listings =
             Listings { nft: nft.into(), iptables: iptables.into(), iptables_legacy: iptables.into() };
-        listings.blame(traffic).help.unwrap().split('`').nth(1).unwrap().to_owned()
+        listings.blame(&[traffic]).help.unwrap().split('`').nth(1).unwrap().to_owned()
     }
 
     #[test]

@@ -108,18 +108,18 @@ impl<'a> TaskPath<'a> {
             Path::Gateway => no_gateway(report.arp_ignore),
             Path::Agent => report
                 .listings
-                .blame(Traffic::ToHost(&["tcp"], port))
+                .blame(&[Traffic::ToHost(&["tcp"], port)])
                 .prefixed(format!("cannot start, because they do not reach the agent's port {port}; ")),
             Path::Executor => report
                 .listings
-                .blame(Traffic::FromHost)
+                .blame(&[Traffic::FromHost, Traffic::Replies])
                 .prefixed("cannot start, because the agent does not reach their executors; "),
             Path::NameServer => report
                 .listings
-                .blame(Traffic::ToHost(&["udp", "tcp"], DNS_PORT))
+                .blame(&[Traffic::ToHost(&["udp", "tcp"], DNS_PORT)])
                 .prefixed("do not reach their name server; "),
             Path::OtherTask => {
-                report.listings.blame(Traffic::Forwarded).prefixed("do not reach each other; ")
+                report.listings.blame(&[Traffic::Forwarded]).prefixed("do not reach each other; ")
             }
         };
         problem.prefixed("tasks with their own addresses ")

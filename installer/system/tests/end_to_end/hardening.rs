@@ -57,6 +57,7 @@ pub(crate) fn apply_fails_until_tasks_can_start(lab: &Lab) {
     let run = lab.apply().exit(1);
     run.assert_check("task-path", AGENT, &["port 5051", "chain INPUT of iptables", "chain inet site input"]);
     run.assert_check("task-path", AGENT, &["name server"]);
+    run.assert_check("task-path", AGENT, &["their executors"]);
     let app = json!({"id": "/caller", "cmd": "sleep 900", "cpus": 0.1, "mem": 32, "ipAddress": {"groups": ["public"]}});
     fs_err::write(lab.path("caller.json"), app.to_string()).unwrap();
     lab.apps("launch", &["--file", lab.path("caller.json").as_str(), "--timeout", "15s"]).exit(1);
