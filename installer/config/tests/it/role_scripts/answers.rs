@@ -283,12 +283,12 @@ fn filters_that_cannot_be_listed_are_not_taken_for_open() {
     for remark in ["is incompatible", "contains incompatible base-chains"] {
         let written_with_nft = format!(
             r##"case $0 in
-            */nft) [ "$2" = table ] || printf 'table ip filter {{\n type filter hook forward priority 0; policy drop;\n' ;;
+            */nft) [ "$2" != chains ] || printf 'table ip filter {{\n\tchain own {{\n type filter hook forward priority 0; policy drop;\n' ;;
             *) echo "# Table \`filter' {remark}, use 'nft' tool." ;;
             esac"##
         );
         let said = ask("true", &written_with_nft).unwrap();
-        assert_eq!(said, "the policy drop for forwarding in the table ip filter of nftables");
+        assert!(said.starts_with("the drop in the nftables chain ip filter own "), "{said}");
     }
 }
 

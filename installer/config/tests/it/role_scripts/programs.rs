@@ -30,7 +30,7 @@ const BUILT_IN: &str = ". : [ break builtin cd command continue declare echo eva
                         shopt source test trap true type ulimit umask unset wait";
 
 /// Programs that hosts need not have, with the reasons.
-const EXEMPT: [(&str, &str); 7] = [
+const EXEMPT: [(&str, &str); 8] = [
     ("rpm rpmkeys", "the check `package-manager`"),
     ("firewall-cmd", "called only where firewalld runs"),
     (
@@ -38,6 +38,7 @@ const EXEMPT: [(&str, &str); 7] = [
         "called only with SELinux, whose policy brings them or their substitutes",
     ),
     ("nft", "without it, there are no tables to read or remove"),
+    ("ipset", "a site that has ipsets has the program"),
     ("openssl", "a faster sha256sum, if it is there"),
     ("docker", "a host without the role has the scripts for images, and no unit that runs them"),
     ("start", "the function that `first_start` is given"),
