@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use crate::hosts::Hosts;
 use crate::view::{Agent, App, View};
-use facts::{Answer, Question};
+use facts::{Question, Reached};
 use model::HostName;
 use model::diagnostic::{elapsed, few};
 
@@ -83,7 +83,8 @@ fn failed<'a>(hosts: &mut dyn Hosts, masters: &[HostName], probes: &[(&'a str, Q
         let questions = Vec::from_iter(remaining.iter().map(|(_, question)| question.clone()));
         let Ok(answers) = hosts.ask(master, &questions, Duration::ZERO) else { continue };
         let mut answers = answers.iter();
-        remaining.retain(|_| matches!(answers.next(), Some(Answer::Failed { .. })));
+        // A refused connection shows that the host is up, and its tasks serve while the agent restarts.
+        remaining.retain(|_| matches!(answers.next().map(|it| it.reached("")), Some(Reached::Not(_))));
         is_known = true;
     }
     if is_known { remaining.into_iter().map(|(agent, _)| agent).collect() } else { Vec::new() }

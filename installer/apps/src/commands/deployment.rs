@@ -178,6 +178,10 @@ impl Deployment {
         if let Some(note) = advice::volume_guard(wanted, current) {
             session.hosts.report(Event::Note(note));
         }
+        // Marathon must reject the launch as locked: the forced steps would cancel the other deployment.
+        if current.is_deploying() && !self.options.force {
+            return wanted.clone();
+        }
         match replicas::first_count(wanted, current, restarts) {
             Some(count) if self.options.waits => return wanted.clone().with_instances(count),
             Some(_) => session.hosts.report(Event::Warning(format!(
@@ -296,9 +300,7 @@ impl Deployment {
             let mut cause =
                 || cause(view.get_or_insert_with(|| session.view().unwrap_or_default()), &outcome.id);
             match (outcome.kind, &outcome.state) {
-                (AppOutcome::Running, _) if !outcome.changes.is_empty() => {
-                    Baseline::forget(session, &outcome.id)
-                }
+                (AppOutcome::Running, _) => Baseline::forget(session, &outcome.id),
                 (AppOutcome::Waiting, _) => {
                     let mut help =
                         "Marathon continues the deployment; `apps list` shows its progress".to_owned();

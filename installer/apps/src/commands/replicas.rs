@@ -17,5 +17,7 @@ pub(super) fn first_count(wanted: &AppDefinition, current: &App, restarts: bool)
 
 /// Whether the constraints consider all replicas. They need not be healthy, which may take a quorum.
 pub(super) fn can_add(app: &App) -> bool {
-    app.tasks_running >= app.instances && app.outdated_tasks().next().is_none()
+    // A cancelled deployment stops its readiness checks for good (ReadinessBehavior.scala).
+    let is_ready = app.readiness_checks.is_empty() || !app.is_deploying();
+    is_ready && app.tasks_running >= app.instances && app.outdated_tasks().next().is_none()
 }

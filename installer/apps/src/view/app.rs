@@ -30,7 +30,7 @@ pub struct App {
     container: Option<Container>,
     ip_address: Option<IgnoredAny>,
     health_checks: Vec<IgnoredAny>,
-    readiness_checks: Vec<IgnoredAny>,
+    pub(crate) readiness_checks: Vec<IgnoredAny>,
     /// `None` unless they were requested.
     readiness_check_results: Option<Vec<Readiness>>,
     deployments: Vec<Deployment>,

@@ -177,3 +177,13 @@ fn the_tasks_of_a_dead_agent_are_not_running_although_the_master_lists_them() {
     assert_eq!(finding.host.as_ref().unwrap().as_str(), "agent-1");
     assert!(finding.seen.contains("/shop/app (1 of 1, with a volume)") && finding.seen.ends_with(outlook));
 }
+
+#[test]
+fn a_repeated_launch_that_succeeds_forgets_the_earlier_version() {
+    let mut model = Model::running(&database("db"));
+    let without_waiting = LaunchOptions { deploy: DeployOptions { waits: false, ..DEPLOY }, ..PLAIN };
+    model.launch(&database("newer schema"), without_waiting);
+    assert_eq!(model.fake.launches.len(), 1);
+    assert_eq!(model.launch(&database("newer schema"), PLAIN).kind, AppOutcome::Running);
+    assert_eq!(model.fake.launches.len(), 0);
+}
