@@ -185,13 +185,14 @@ def blocked_paths(request: Json, task: Endpoint, other: Endpoint) -> List[str]:
         wait_until(all_pass, CONNECT_TIMEOUT)
     if pending and not task.has_gateway():
         return ["gateway"]
-    for service in pending.keys() - {"other-task"}:
-        if not pending[service]():
-            raise Untested(f"the {service.replace('-', ' ')} does not respond to its own host either")
+    down = [service for service in pending if service != "other-task" and not pending[service]()]
+    blocked = [path for path in pending if path not in down]
     # An agent opens a second connection to each executor.
     if request["agent_port"] and not wait_until(lambda: connects(*task.listener.getsockname()), CONNECT_TIMEOUT):
-        return [*pending, "executor"]
-    return [*pending]
+        blocked.append("executor")
+    if down and not blocked:
+        raise Untested(f"the {down[0].replace('-', ' ')} does not respond to its own host either")
+    return blocked
 
 
 def listing(*command: str) -> str:

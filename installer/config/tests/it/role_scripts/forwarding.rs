@@ -51,7 +51,8 @@ fn an_nftables_chain_that_drops_is_opened_by_the_printed_command() {
         place.says("unshare --net trial")
     };
     for rules in ["policy drop", "drop", "ct state established,related accept; counter reject"] {
-        let obstacle = state_after(rules, "true");
+        let elsewhere = r#"nft 'add chain inet site other { iifname "cali*" accept; }'"#;
+        let obstacle = state_after(rules, elsewhere);
         assert!(obstacle.contains("chain inet site passing"), "{rules}: {obstacle}");
         assert_eq!(state_after(rules, obstacle.split('`').nth(1).unwrap()), "open", "{rules}");
     }
