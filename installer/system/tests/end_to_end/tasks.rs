@@ -195,16 +195,18 @@ fn the_stars(lab: &Lab) {
 }
 
 /// Without calico-node, an agent has no routes to new tasks on other agents, and blocks
-/// connections to its own new tasks.
+/// connections to its own new Docker tasks. Its Mesos tasks do not start, since their executors cannot register.
 fn a_node_that_does_not_run_is_found_out(lab: &Lab) {
     lab.on("agent-2", "systemctl stop calico");
-    let proof = lab.run("verify", &["--tasks"]).exit(1);
+    let proof = lab.run("verify", &["--tasks", "--timeout", "2m"]).exit(1);
     let failed = |from: &str, to: &str| {
         let mut checks = proof.events.iter().filter(|event| event["name"] == "task-reach");
         checks.any(|check| check["edge"]["from"] == from && check["edge"]["to"] == to && check["ok"] == false)
     };
     proof.assert_check("bgp-established", "agent-1", &["agent-2: ", " start "]);
-    assert!(failed("one-a", "one-b") && !failed("one-a", "one-c") && !failed("one-a", "two-b"), "{proof}");
+    proof.assert_check("task-path", "agent-2", &["no route from Felix"]);
+    proof.assert_check("task-runs", "agent-2", &["one-b: 0 of 1 tasks are running"]);
+    assert!(failed("red-a", "red-b") && !failed("one-a", "one-c") && !failed("blue", "red-b"), "{proof}");
     assert!(tasks(lab).is_empty(), "they are taken away whatever came of it");
     lab.apply().exit(0);
 }
