@@ -53,7 +53,7 @@ fn label(question: &Question) -> String {
                 "member list",
                 "/v2/info",
                 "members/leader",
-                "inet firewalld",
+                "inet firewalld 2>",
                 "iptables-save",
                 "list_records",
             ];
@@ -109,7 +109,7 @@ impl World {
         world.says("a1", "birdcl", text("no sessions\n"));
         world.says("a1", "members/leader", text("answered\n"));
         world.says("a1", "iptables-save", text("open\n"));
-        world.says("a1", "inet firewalld", text("open\n"));
+        world.says("a1", "inet firewalld 2>", text("open\n"));
         world
     }
 
@@ -349,7 +349,7 @@ fn each_host_is_asked_about_its_roles_on_their_ports_and_everything_once() {
             "/maps",
             ":5051/state",
             "birdcl",
-            "inet firewalld",
+            "inet firewalld 2>",
             "iptables-save",
             "members/leader",
             "stat -f",
