@@ -95,6 +95,7 @@ pub(super) fn the_mesh_stays_on_until_the_peers_are_established(lab: &mut Lab) {
     let run = lab.run("apply", &["--yes", "--limit", "agent-2"]).exit(1);
     assert!(run.error("agent-2").contains("the mesh is off"), "{run}");
     await_sessions(lab, ROUTER_SESSIONS);
+    lab.set("vars", "calico_bgp_mesh", false);
     return_to_mesh(lab);
 
     set_peers(lab, ROUTERS);
