@@ -52,6 +52,7 @@ impl Run<'_> {
             findings
         })?;
         let mut findings = findings.concat();
+        findings.retain(|finding| !finding.ok);
         findings.iter().for_each(|finding| self.options.events.send(Event::Check(finding.clone())));
         findings.retain(|finding| finding.level == Level::Warned);
         operator.warned(&findings);
