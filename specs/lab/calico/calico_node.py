@@ -4,6 +4,7 @@ import ipaddress
 import json
 import os
 import pathlib
+import re
 import subprocess
 import sys
 
@@ -11,6 +12,7 @@ import bird
 import felix
 import ipam
 import model
+import program
 from etcd import Etcd, Failed
 from version import VERSION
 
@@ -35,7 +37,10 @@ def main():
 
 def start():
     print(f"calico-node {VERSION} (stand-in: without ip-in-ip and IPv6)", flush=True)
-    register(Etcd(), os.environ["HOSTNAME"], model.address_of(os.environ.get("IP", "")))
+    if not os.environ.get("IP"):
+        addresses = program.run("ip", "-o", "-4", "address")
+        os.environ["IP"] = re.findall(r": (?!lo |docker|tunl)\S+ +inet ([\d.]+)", addresses)[-1]
+    register(Etcd(), os.environ["HOSTNAME"], model.address_of(os.environ["IP"]))
     print("Calico node started successfully", flush=True)
     os.execv("/sbin/runsvdir", ["/sbin/runsvdir", "-P", "/etc/service"])
 

@@ -3,7 +3,9 @@
 import ipaddress
 import os
 import re
+import signal
 import socket
+import subprocess
 import sys
 
 import ipam
@@ -18,7 +20,7 @@ USAGE = """Usage: calicoctl pool (add|remove) <CIDRS>... [--ipip] [--nat-outgoin
        calicoctl profile (add|remove) <PROFILES>... | profile show
        calicoctl profile <PROFILE> rule (add|remove) (inbound|outbound) [--at=<N>] <RULE> | rule show
        calicoctl [node] bgp peer add <IP> as <AS> | bgp node-mesh [on|off]
-       calicoctl status | version
+       calicoctl node --detach=false | status | version
 The stand-in knows no other commands."""
 
 
@@ -72,10 +74,27 @@ def command(etcd, words, options):
         profile = profile_of(tree, words[1])
         change_rules(profile[f"{words[4]}_rules"], words[3], words[5:], options.get("at"))
         model.write_profile(etcd.put, profile)
+    elif words == ["node"] and options == {"detach": "false"}:
+        run_node(etcd)
     elif words == ["status"]:
         status(tree)
     else:
         raise Failed(USAGE)
+
+
+def run_node(etcd: Etcd) -> None:
+    """Replaces the node's container, which Docker itself restarts, and stops it at SIGTERM."""
+    variables = [f"HOSTNAME={socket.gethostname()}", "IP=", "IP6=", "CALICO_NETWORKING=true", "AS=", "NO_DEFAULT_POOLS="]
+    options = [f"--env={one}" for one in [*variables, f"ETCD_AUTHORITY={etcd.authority}", f"ETCD_SCHEME={etcd.scheme}"]]
+    options += [f"--volume={path}:{path}:rw" for path in ("/var/log/calico", "/var/run/calico", "/lib/modules")]
+    program.run("docker", "rm", "-f", "calico-node")
+    program.run("docker", "run", "-d", "--name=calico-node", "--restart=always", "--net=host", "--privileged", *options, f"calico/node:v{VERSION}")
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    try:
+        subprocess.run(["docker", "logs", "--follow", "calico-node"], check=False)
+    finally:
+        program.run("docker", "stop", "calico-node")
+    sys.exit(1)
 
 
 def add_pool(etcd, tree, cidr, options):

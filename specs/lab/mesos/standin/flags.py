@@ -57,6 +57,10 @@ class Flags(dict):
         for name, value in (given | line).items():
             self[name] = pathlib.Path(value[7:]).read_text().strip() if value.startswith("file://") else value
 
+    def reported(self) -> dict:
+        """Returns the flags as in /state, which omits those without a value."""
+        return {name: value for name, value in self.items() if value}
+
     def names(self, name):
         return [part.strip() for part in self[name].split(",") if part.strip()]
 

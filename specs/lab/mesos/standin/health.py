@@ -1,4 +1,4 @@
-"""Health checks of the protocol COMMAND, which the executor of a task runs in the task's network."""
+"""Health checks of the protocol COMMAND, which run in the task's network, and of HTTP, which the real Marathon runs itself."""
 
 # Debian 11 has Python 3.9, which cannot evaluate `|` between types.
 from __future__ import annotations
@@ -11,14 +11,19 @@ from typing import Any
 
 def check_of(app: dict[str, Any]) -> dict[str, Any] | None:
     """Returns the first such check of an app; Mesos takes no more."""
-    return next((check for check in app["healthChecks"] if check.get("protocol") == "COMMAND"), None)
+    return next((check for check in app["healthChecks"] if check.get("protocol") in ("COMMAND", "HTTP")), None)
 
 
 def passes(task: Any, check: dict[str, Any], docker: list[str]) -> bool:
     name = task.record["docker"]
     inside = [*docker, "exec", name] if name else ["nsenter", f"--net=/proc/{task.pid}/ns/net"]
     limit = ["timeout", str(check.get("timeoutSeconds", 20))]
-    return subprocess.run([*limit, *inside, "sh", "-c", check["command"]["value"]], capture_output=True, check=False).returncode == 0
+    if check["protocol"] == "HTTP":
+        port = check.get("port") or next(iter(task.record["ports"]), 0)
+        command = ["curl", "-f", f"http://127.0.0.1:{port}{check.get('path', '/')}"]
+    else:
+        command = [*inside, "sh", "-c", check["command"]["value"]]
+    return subprocess.run([*limit, *command], capture_output=True, check=False).returncode == 0
 
 
 def watch(tasks: Callable[[], list[Any]], docker: list[str], changed: Callable[[], None]) -> None:

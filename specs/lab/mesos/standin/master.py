@@ -150,7 +150,7 @@ class Master:
                 framework = {"id": name, "name": name, "active": False, "tasks": [], "completed_tasks": []}
                 frameworks.setdefault(name, framework)[key].append(task)
         state = {"version": VERSION, "build": "stand-in", "id": self.id, "pid": self.identity.pid, "slaves": agents}
-        state |= {"hostname": self.identity.hostname, "cluster": self.flags["cluster"], "flags": self.flags}
+        state |= {"hostname": self.identity.hostname, "cluster": self.flags["cluster"], "flags": self.flags.reported()}
         state |= {"activated_slaves": sum(agent["active"] for agent in agents), "frameworks": list(frameworks.values())}
         state |= {"leader": self.leader["pid"]} if self.leader else {}
         return state | ({"elected_time": self.elected_time} if self.leads() else {})

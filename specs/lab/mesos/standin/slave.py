@@ -113,12 +113,19 @@ class Agent:
         self.registered = leader is self.leader
         return told["seconds"]
 
+    def frameworks(self) -> list:
+        """Returns the tasks as in an agent's /state, where each has an executor with the same ID."""
+        executors: dict = {}
+        for task in self.tasks.report()["tasks"]:
+            executors.setdefault(task["framework_id"], []).append({"id": task["id"], "tasks": [task]})
+        return [{"id": name, "name": name, "checkpoint": True, "executors": own} for name, own in executors.items()]
+
     def answer(self, method, path, body):
         path = path.removeprefix("/slave(1)").removesuffix(".json")
         if path == "/health":
             return ""
         if path == "/state":
-            return self.info | {"flags": self.flags}
+            return self.info | {"build": "stand-in", "flags": self.flags.reported(), "frameworks": self.frameworks()}
         if path == "/metrics/snapshot":
             return {"slave/registered": float(self.registered), "slave/tasks": len(self.tasks)}
         if method == "POST" and path.startswith("/stand-in/"):

@@ -172,8 +172,8 @@ class Tasks(dict):
         if needed == "mesos" and container.get("docker"):
             return "This stand-in has no image store: the containerizer mesos runs commands only"
         place = f"slaves/{agent}/frameworks/{framework}/executors/{name}/runs/{number}"
-        env = {key: str(value) for key, value in app["env"].items()} | {"HOST": self.identity.hostname}
-        env |= {f"PORT{index}": str(port) for index, port in enumerate(ports)} | {"PORT": str(*ports[:1])}
+        own = {f"PORT{index}": str(port) for index, port in enumerate(ports)} | {"PORT": str(*ports[:1]), "HOST": self.identity.hostname}
+        env = {key: str(value) for key, value in app["env"].items()} | {app.get("envPrefix", "") + key: own[key] for key in own}
         env |= {"MESOS_TASK_ID": name, "MARATHON_APP_ID": app["id"], "MESOS_SANDBOX": f"{work_dir}/{place}"}
         record = {"id": name, "app": app, "ports": ports, "framework_id": framework, "slave_id": agent}
         record |= {"environment": env, "sandbox": f"{work_dir}/{place}", "container": number, "addresses": []}
