@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::IpAddr;
 
+use ipnet::IpNet;
+
 /// The role that every host gets with `[access] firewall = "nftables"`.
 pub const ROLE: &str = "cluster-firewall";
 pub const PACKAGE: &str = "nftables";
@@ -11,6 +13,14 @@ pub const PACKAGE: &str = "nftables";
 pub const RULES_FILE: &str = "/etc/nftables/calico-mesos-install.nft";
 /// The [`Addresses`] that fill the sets. The file is the same on all hosts.
 pub const ADDRESSES_FILE: &str = "/etc/calico-mesos-install/firewall-addresses";
+
+/// The client networks that the text of [`RULES_FILE`] admits to a TCP port.
+pub fn client_networks(rules: &str, port: impl fmt::Display) -> impl Iterator<Item = IpNet> {
+    let start = format!("tcp dport {port} ip saddr {{ ");
+    let lists =
+        rules.lines().filter_map(move |rule| rule.trim().strip_prefix(&start)?.strip_suffix(" } accept"));
+    lists.flat_map(|list| list.split(", ")).filter_map(|network| network.parse().ok())
+}
 
 /// The roles of each host address. In the text form, a line `roles ROLE…` precedes the addresses with these roles.
 #[derive(Debug, Default, PartialEq, Eq)]

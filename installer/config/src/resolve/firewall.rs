@@ -46,7 +46,7 @@ impl FilteredPort<'_> {
         self.roles.iter().any(|role| host.has(role)) || host.addresses().any(|it| self.admits_network_of(it))
     }
 
-    pub fn admits_network_of(&self, address: IpAddr) -> bool {
+    fn admits_network_of(&self, address: IpAddr) -> bool {
         match address {
             IpAddr::V4(address) => self.networks.iter().any(|network| network.contains(&address)),
             IpAddr::V6(_) => false,

@@ -197,6 +197,9 @@ impl Host for MemorySession<'_> {
 
     fn ask(&mut self, questions: &[Question], _pause: Duration) -> Result<Vec<Answer>, HostError> {
         let mut machine = held(self.machine);
+        if machine.unreachable {
+            return Err(TransportError::broken("connection lost").into());
+        }
         machine.asked.extend_from_slice(questions);
         let is_removed =
             |text: &String| Record::read(text).is_ok_and(|record| questions.contains(&record.remove()));

@@ -249,6 +249,8 @@ impl Mission for Rollback {
 
     fn check(&self, run: &mut Run<'_>) -> Result<Vec<Finding>, RunError> {
         run.refuse_foreign_hosts()?;
-        Ok(run.problems_in_facts(Command::Rollback))
+        let mut problems = run.problems_in_facts(Command::Rollback);
+        problems.extend(run.left_host_findings().filter(Finding::fails));
+        Ok(problems)
     }
 }

@@ -6,9 +6,9 @@ use planner::left_hosts::{Answers, CHECK, LeftHosts};
 
 impl Run<'_> {
     pub(super) fn decide_left_hosts(&mut self) {
-        let hosts = LeftHosts::find(&self.input());
         let mut answers = Answers::new();
-        // The master's response can reveal further ports to probe.
+        let mut hosts = LeftHosts::find(&self.input(), &answers);
+        // The first responses can reveal further hosts and ports to probe.
         for _ in 0..2 {
             let questions = hosts.questions(&self.input(), &answers);
             if questions.is_empty() {
@@ -22,6 +22,7 @@ impl Run<'_> {
             for (name, asked) in asked.unwrap_or_default().into_iter().flatten() {
                 answers.entry(name.clone()).or_default().extend(asked);
             }
+            hosts = LeftHosts::find(&self.input(), &answers);
         }
         self.left_hosts = hosts.decide(&self.input(), &answers, self.skips(CHECK));
         self.plan_deletions();
@@ -40,7 +41,7 @@ impl Run<'_> {
         }
     }
 
-    pub(super) fn left_host_findings(&self) -> impl Iterator<Item = Finding> {
+    pub(crate) fn left_host_findings(&self) -> impl Iterator<Item = Finding> {
         self.left_hosts.findings.iter().filter(|_| !self.skips(CHECK)).cloned()
     }
 }

@@ -3,7 +3,7 @@
 use config::desired::DesiredHost;
 use deploy::mission::Converge;
 use deploy::run::RunError;
-use facts::{Answer, Question};
+use facts::{Answer, Listener, Process, Question};
 use planner::checks;
 
 use crate::bench::{Bench, Done};
@@ -189,6 +189,68 @@ fn a_new_firewall_must_admit_agents_and_nodes_of_others() {
     with_node(FIREWALL).with(BGP).assert_refuses("a2 still runs");
     let clients = "access.clients = { etcd_client_port = ['10.0.0.12'], calico_bgp_port = ['10.0.0.12'] }";
     with_node(&format!("{FIREWALL}\n{clients}")).with(BGP).assert_deletes(&[]);
+}
+
+#[test]
+fn new_rules_must_admit_the_connected_clients_of_etcd() {
+    let admitting = format!("{FIREWALL}\naccess.clients.etcd_client_port = ['10.0.0.8/29', '10.9.0.1']");
+    let changing =
+        |from: &str, to: &str| Site::new(from, DELETED).edited(to, DELETED).reporting("none").with(ETCD);
+    changing("", FIREWALL).assert_refuses("10.0.0.12 still runs");
+    changing(&admitting, FIREWALL).assert_refuses("10.0.0.12 still runs");
+    changing("", &admitting).assert_deletes(&[]);
+}
+
+#[test]
+fn a_rollback_does_not_cut_off_a_client() {
+    let admitting = format!("{FIREWALL}\naccess.clients.etcd_client_port = ['10.0.0.12']");
+    let mut site = Site::new("", DELETED);
+    for keys in [FIREWALL, &admitting] {
+        site = site.edited(keys, DELETED).reporting("none");
+        site.assert_deletes(&[]);
+    }
+    let mut site = site.with(ETCD);
+    let first = site.bench.inspect(&site.desired, |run| {
+        run.histories().unwrap()["m"].iter().map(|it| it.run.to_string()).min().unwrap()
+    });
+    let result = site.bench.try_rollback(&site.desired, Some(&first), None).map(|done| done.reports);
+    let Err(RunError::Whole(failed)) = result else { panic!("not refused: {result:?}") };
+    assert!(failed[0].seen.contains("10.0.0.12 still runs"), "{failed:?}");
+    site.bench.skip.insert("left-hosts");
+    assert!(!site.bench.rollback(&site.desired, Some(&first)).is_empty());
+}
+
+#[test]
+fn masters_do_not_begin_to_require_credentials_from_an_agent_of_the_site() {
+    let keys = "vars.mesos_master_flags = { authenticate_slaves = true, credentials = '/etc/site' }";
+    let site = Site::new("", DELETED).edited(keys, DELETED).reporting("none");
+    let process = Some(Process { name: "mesos-slave".to_owned(), id: 7, unit: None });
+    let agent = Listener { udp: false, address: "10.0.0.1".to_owned(), port: 5051, process };
+    site.bench.hosts.host("m").environment.listeners.push(agent);
+    site.fail_probes(&[], "");
+    let Err(RunError::Checks(failed)) = site.apply() else { panic!("not refused") };
+    assert!(failed[0].seen.contains("the masters would require a credential"), "{failed:?}");
+}
+
+#[test]
+fn no_host_loses_its_access_unexamined() {
+    let with_nodes = |count: u8| {
+        let records = Vec::from_iter((0..count).map(|index| format!("n{index} (10.0.1.{index}) undeclared")));
+        Site::new("", DELETED).edited(FIREWALL, DELETED).reporting(&records.join(", "))
+    };
+    with_nodes(100).assert_deletes(&[]);
+    let Err(RunError::Checks(failed)) = with_nodes(101).apply() else { panic!("not refused") };
+    assert!(failed[0].seen.contains("more than 100 hosts"), "{failed:?}");
+}
+
+#[test]
+fn leaked_endpoints_are_listed_as_deletions() {
+    let site = Site::new("", DELETED);
+    let leaked = "192.168.0.4 192.168.0.5, still reserved for tasks that have ended".to_owned();
+    site.bench.hosts.host("a1").settings.insert("leaked-addresses".parse().unwrap(), leaked);
+    let done = site.apply().unwrap();
+    let deletions = done.plans.iter().flat_map(|plan| &plan.steps).flat_map(|step| step.action.deletes());
+    assert_eq!(Vec::from_iter(deletions.map(|it| &it.name)), ["192.168.0.4", "192.168.0.5"]);
 }
 
 #[test]

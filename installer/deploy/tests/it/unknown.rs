@@ -71,3 +71,21 @@ fn a_setting_in_a_crashing_service_of_its_host_does_not_fail_the_host() {
     bench.hosts.host("a").units.get_mut(&unit(0)).unwrap().active = "activating".to_owned();
     assert_eq!(bench.drift(&three(&[]), &packages)[0], Ok(0));
 }
+
+#[test]
+fn a_host_that_is_lost_after_its_facts_were_read_is_unreachable_for_status() {
+    let (bench, desired) = Bench::installed(
+        "cluster = { name = 'demo', release = 'lab', containerizers = ['mesos'] }
+        hosts = [
+            { name = 'm', address = '10.0.0.1', roles = ['master'] },
+            { name = 'a', address = '10.0.0.11', roles = ['agent'] },
+        ]",
+    );
+    bench.inspect(&desired, |run| {
+        bench.hosts.host("a").unreachable = true;
+        run.service_warnings().unwrap();
+        run.problems_of_applications().unwrap();
+        let lost = run.hosts.iter().filter(|host| host.connection.is_err());
+        assert_eq!(Vec::from_iter(lost.map(|host| host.name().as_str())), ["a"]);
+    });
+}

@@ -573,6 +573,7 @@ pub(super) const PARTS: &[Part] = &[
     Part { check: "membership", commands: &[Rollback], judge: Judge::Facts(moved_data::moved) },
     Part { check: "membership", commands: &[Restore], judge: Judge::Engine },
     Part { check: "left-members", commands: &[Restore], judge: Judge::Engine },
+    Part { check: "left-hosts", commands: &[Rollback], judge: Judge::Engine },
     Part { check: "ip-pool", commands: &[Rollback], judge: Judge::Engine },
     Part { check: "old-secrets", commands: &[Rollback], judge: Judge::Facts(secrets::old_in_record) },
     Part {

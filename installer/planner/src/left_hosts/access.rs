@@ -1,4 +1,4 @@
-//! Finds the access that a run takes from left hosts, through the firewall or through etcd's TLS.
+//! Finds the access that a run takes from left hosts, through the firewall, etcd's TLS or the masters' credentials.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -7,13 +7,14 @@ use super::reports::{self, USERS};
 use super::{AGENT, ETCD, LeftHost, MASTER, NODE};
 use crate::checks::{Input, Subject, at};
 use crate::plan::{Action, Step};
-use config::desired::firewall::{ADDRESSES_FILE, Addresses};
+use config::desired::firewall::{ADDRESSES_FILE, Addresses, RULES_FILE, client_networks};
 use config::resolve::{Cluster, FilteredPort};
 use config::tls::Revocation;
 use model::HostName;
 
 const ETCD_CA: &str = "/etc/etcd/tls/ca.pem";
 const ETCD_REVOCATIONS: &str = "/etc/etcd/revoked.pem";
+const AUTHENTICATE_AGENTS: &str = "/etc/mesos-master/authenticate_slaves";
 
 /// How a host would be cut off.
 #[derive(Debug)]
@@ -27,15 +28,22 @@ pub(super) struct Loss {
 pub(super) struct AccessChanges<'a> {
     members: Vec<&'a Subject<'a>>,
     firewalls: Vec<FirewallChange<'a>>,
+    /// A master that begins to require credentials from agents.
+    authenticating: Option<&'a HostName>,
 }
 
 struct FirewallChange<'a> {
     on: &'a HostName,
     /// `None` if the firewall is new.
-    before: Option<Addresses<'a>>,
-    after: Addresses<'a>,
+    before: Option<Table<'a>>,
+    after: Table<'a>,
     /// The ports of running services that agents and nodes depend on.
     ports: Vec<FilteredPort<'a>>,
+}
+
+struct Table<'a> {
+    rules: &'a str,
+    addresses: Addresses<'a>,
 }
 
 impl<'a> AccessChanges<'a> {
@@ -43,14 +51,48 @@ impl<'a> AccessChanges<'a> {
         // Most hosts are alike, and each has a list of all hosts.
         let mut seen = BTreeSet::new();
         let mut firewalls = Vec::new();
-        for subject in input.hosts.iter().filter(|subject| writes(subject, ADDRESSES_FILE)) {
+        let files = [ADDRESSES_FILE, RULES_FILE];
+        for subject in input.hosts.iter().filter(|subject| files.iter().any(|path| writes(subject, path))) {
             let services = running_services(input.cluster, subject);
-            let digest = at(&subject.facts.files, ADDRESSES_FILE).and_then(|file| file.digest);
-            if !services.is_empty() && seen.insert((digest, services.clone())) {
+            let digests = files.map(|path| at(&subject.facts.files, path).and_then(|file| file.digest));
+            if !services.is_empty() && seen.insert((digests, services.clone())) {
                 firewalls.extend(FirewallChange::of(input.cluster, subject, &services));
             }
         }
-        Self { members: input.hosts.iter().filter(|subject| subject.host.has(ETCD)).collect(), firewalls }
+        let members = input.hosts.iter().filter(|subject| subject.host.has(ETCD)).collect();
+        let authenticating = input.hosts.iter().find(|subject| {
+            let is_required = |flag: Option<&str>| flag.is_some_and(|flag| flag.trim() == "true");
+            is_required(planned_text(subject, AUTHENTICATE_AGENTS))
+                && !is_required(current_text(subject, AUTHENTICATE_AGENTS))
+        });
+        Self { members, firewalls, authenticating: authenticating.map(|subject| &subject.host.name) }
+    }
+
+    /// Whether a running etcd member gets new rules, which may reject clients that only their connections reveal.
+    pub(super) fn filters_etcd_anew(&self) -> bool {
+        self.firewalls.iter().any(|FirewallChange { before, after, ports, .. }| {
+            ports.iter().any(serves_etcd) && before.as_ref().is_none_or(|before| before.rules != after.rules)
+        })
+    }
+
+    /// Those of etcd's `clients` outside the run that a firewall begins to reject.
+    pub(super) fn dropped_clients(
+        &self,
+        input: &Input<'_>,
+        clients: impl Iterator<Item = IpAddr>,
+    ) -> Vec<LeftHost> {
+        let is_dropped = |address: &IpAddr| {
+            self.firewalls.iter().any(|firewall| firewall.closed_to(*address).any(serves_etcd))
+                && !address.is_loopback()
+                && !input.hosts.iter().any(|subject| owns(subject, *address))
+        };
+        let host = |address: IpAddr| LeftHost {
+            name: address.to_string(),
+            address: Some(address),
+            is_node: true,
+            ..LeftHost::default()
+        };
+        clients.filter(is_dropped).map(host).collect()
     }
 
     /// The agents and nodes outside the run that a firewall drops. `--limit` can exclude the hosts that report them.
@@ -58,6 +100,7 @@ impl<'a> AccessChanges<'a> {
         let mut dropped = BTreeMap::new();
         for FirewallChange { before, after, .. } in &self.firewalls {
             let Some(before) = before else { continue };
+            let (before, after) = (&before.addresses, &after.addresses);
             for address in before.all() {
                 let loses = |role: &str| {
                     before.roles(address).any(|it| it == role) && after.roles(address).all(|it| it != role)
@@ -83,37 +126,69 @@ impl<'a> AccessChanges<'a> {
             let cause = etcd_loss(cluster, member, &host.name)?.to_owned();
             Some(Loss { on: member.host.name.clone(), cause })
         });
-        of_etcd.or_else(|| self.firewalls.iter().find_map(|firewall| firewall.loss(host)))
+        let of_master = self.authenticating.filter(|_| host.is_agent).map(|master| Loss {
+            on: master.clone(),
+            cause: "the masters would require a credential that this run does not give it".to_owned(),
+        });
+        of_etcd.or_else(|| self.firewalls.iter().find_map(|firewall| firewall.loss(host))).or(of_master)
     }
 }
 
 impl<'a> FirewallChange<'a> {
     fn of(cluster: &'a Cluster, subject: &Subject<'a>, services: &[&str]) -> Option<Self> {
-        let before = at(&subject.facts.files, ADDRESSES_FILE).and_then(|file| file.content.as_deref());
         let mut ports = cluster.filtered_ports(subject.host);
         ports.retain(|port| services.contains(&port.role.name.as_str()));
         Some(Self {
             on: &subject.host.name,
-            before: before.and_then(|bytes| str::from_utf8(bytes).ok()).map(Addresses::parse),
-            after: Addresses::parse(&at(&subject.desired.files, ADDRESSES_FILE)?.content),
+            before: Table::read(|path| current_text(subject, path)),
+            after: Table::read(|path| planned_text(subject, path))?,
             ports,
         })
     }
 
+    /// The ports that admit the address now, but not after the run.
+    fn closed_to(&self, address: IpAddr) -> impl Iterator<Item = &FilteredPort<'a>> {
+        self.ports.iter().filter(move |port| {
+            self.before.as_ref().is_none_or(|before| before.admits(port, address))
+                && !self.after.admits(port, address)
+        })
+    }
+
     fn loss(&self, host: &LeftHost) -> Option<Loss> {
-        let address = host.address?;
-        let port = self.ports.iter().find(|port| {
-            let admits = |addresses: &Addresses<'_>| {
-                port.admits_network_of(address)
-                    || addresses.roles(address).any(|role| port.roles.contains(role))
-            };
-            let is_needed =
-                host.is_agent && port.roles.contains(AGENT) || host.is_node && port.roles.contains(NODE);
-            is_needed && self.before.as_ref().is_none_or(admits) && !admits(&self.after)
+        let port = self.closed_to(host.address?).find(|port| {
+            host.is_agent && port.roles.contains(AGENT) || host.is_node && port.roles.contains(NODE)
         })?;
         let cause = format!("the firewall would reject it on port {} ({})", port.ports, port.role.name);
         Some(Loss { on: self.on.clone(), cause })
     }
+}
+
+impl<'a> Table<'a> {
+    fn read(text_of: impl Fn(&str) -> Option<&'a str>) -> Option<Self> {
+        Some(Self { rules: text_of(RULES_FILE)?, addresses: Addresses::parse(text_of(ADDRESSES_FILE)?) })
+    }
+
+    fn admits(&self, port: &FilteredPort<'_>, address: IpAddr) -> bool {
+        self.addresses.roles(address).any(|role| port.roles.contains(role))
+            || client_networks(self.rules, port.ports).any(|network| network.contains(&address))
+    }
+}
+
+/// Whether this is the port of etcd that nodes use.
+fn serves_etcd(port: &FilteredPort<'_>) -> bool {
+    port.role.name.as_str() == ETCD && port.roles.contains(NODE)
+}
+
+fn planned_text<'a>(subject: &Subject<'a>, path: &str) -> Option<&'a str> {
+    Some(&at(&subject.desired.files, path)?.content)
+}
+
+/// Hosts send only the files that differ from the planned ones.
+fn current_text<'a>(subject: &Subject<'a>, path: &str) -> Option<&'a str> {
+    if !writes(subject, path) {
+        return planned_text(subject, path);
+    }
+    str::from_utf8(at(&subject.facts.files, path)?.content.as_deref()?).ok()
 }
 
 /// The roles that serve agents or nodes on this host now. On a used host, their units may have other names.
@@ -138,7 +213,7 @@ fn etcd_loss(cluster: &Cluster, member: &Subject<'_>, name: &str) -> Option<&'st
     }
     let has_tls = at(files, ETCD_CA).is_some();
     let runs = running_services(cluster, member).contains(&ETCD);
-    if runs && writes(member, ETCD_CA) && has_tls != cluster.tls {
+    if runs && writes(member, ETCD_CA) && has_tls != planned_text(member, ETCD_CA).is_some() {
         return Some(if has_tls { "etcd would stop using TLS" } else { "etcd would require TLS" });
     }
     let wanted = steps(member).find_map(|step| match &step.action {

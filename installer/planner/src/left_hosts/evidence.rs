@@ -102,6 +102,10 @@ impl<'a> Evidence<'a> {
         }
     }
 
+    pub(super) fn etcd_clients(&self) -> impl Iterator<Item = IpAddr> {
+        self.etcd_clients.keys().copied()
+    }
+
     /// The queries about `hosts` that have no response yet.
     pub(super) fn questions(&self, hosts: &[&LeftHost]) -> BTreeMap<HostName, Vec<Question>> {
         let mut probes = Vec::new();

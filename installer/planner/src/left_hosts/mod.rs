@@ -67,9 +67,21 @@ struct Case {
     stopped_by: Option<HostName>,
 }
 
+impl Case {
+    fn may_be_cut_off(&self) -> bool {
+        self.loss.is_some() && self.stopped_by.is_none()
+    }
+}
+
 /// The left hosts that a run must decide on.
 #[derive(Debug)]
-pub struct LeftHosts(Vec<Case>);
+pub struct LeftHosts {
+    cases: Vec<Case>,
+    /// Whether etcd's connections may reveal further hosts.
+    needs_clients: bool,
+    /// A loss of access for which there was no room among the cases.
+    unexamined: Option<Loss>,
+}
 
 #[derive(Debug, Default)]
 pub struct Decision {
@@ -79,40 +91,50 @@ pub struct Decision {
 }
 
 impl LeftHosts {
-    /// Finds the left hosts in the facts and plans of a run.
-    pub fn find(input: &Input<'_>) -> Self {
+    /// Finds the left hosts in the facts and plans of a run, and in the responses so far.
+    pub fn find(input: &Input<'_>, answers: &Answers) -> Self {
         let changes = AccessChanges::of(input);
-        let cases = reports::left_hosts(input, changes.dropped_hosts(input)).into_iter().map(|host| Case {
+        let mut dropped = changes.dropped_hosts(input);
+        let needs_clients = changes.filters_etcd_anew();
+        if needs_clients {
+            dropped.extend(changes.dropped_clients(input, Evidence::new(input, answers).etcd_clients()));
+        }
+        let cases = reports::left_hosts(input, dropped).into_iter().map(|host| Case {
             is_deletable: host.holds.is_some() && is_ours(input, &host),
             loss: changes.loss(input.cluster, &host),
             stopped_by: stopped_by(input, &host),
             host,
         });
         let mut cases: Vec<Case> = cases.filter(|case| case.is_deletable || case.loss.is_some()).collect();
-        cases.sort_by_key(|case| case.loss.is_none());
-        cases.truncate(MAX_HOSTS);
-        Self(cases)
+        cases.sort_by_key(|case| !case.may_be_cut_off());
+        let rest = cases.split_off(cases.len().min(MAX_HOSTS));
+        let unexamined = rest.into_iter().find(Case::may_be_cut_off).and_then(|case| case.loss);
+        Self { cases, needs_clients, unexamined }
     }
 
     fn examined(&self) -> impl Iterator<Item = &LeftHost> {
-        self.0.iter().filter(|case| case.stopped_by.is_none()).map(|case| &case.host)
+        self.cases.iter().filter(|case| case.stopped_by.is_none()).map(|case| &case.host)
     }
 
-    /// The queries that are still needed after `answers`, by host. The second batch probes the agent ports that the
-    /// first has revealed, and the third is empty.
+    /// The queries that are still needed after `answers`, by host. The second batch probes the hosts and ports that
+    /// the first has revealed, and the third is empty.
     pub fn questions(&self, input: &Input<'_>, answers: &Answers) -> BTreeMap<HostName, Vec<Question>> {
         let hosts: Vec<&LeftHost> = self.examined().collect();
-        if hosts.is_empty() { BTreeMap::new() } else { Evidence::new(input, answers).questions(&hosts) }
+        if hosts.is_empty() && !self.needs_clients {
+            return BTreeMap::new();
+        }
+        Evidence::new(input, answers).questions(&hosts)
     }
 
     /// Decides on each host. `is_forced` is whether the operator has skipped the check.
     pub fn decide(&self, input: &Input<'_>, answers: &Answers, is_forced: bool) -> Decision {
         let mut decision = Decision::default();
-        if self.0.is_empty() {
+        if self.cases.is_empty() {
             return decision;
         }
+        decision.findings.extend(self.unexamined.as_ref().map(too_many));
         let evidence = Evidence::new(input, answers);
-        for Case { host, is_deletable, loss, stopped_by } in &self.0 {
+        for Case { host, is_deletable, loss, stopped_by } in &self.cases {
             let signs = if stopped_by.is_some() { Signs::default() } else { evidence.signs(host) };
             let is_in_inventory = input.cluster.host(&host.name).is_some();
             // A host that is still in the inventory is being retired, not locked out.
@@ -158,9 +180,19 @@ fn refusal(cluster: &Cluster, host: &LeftHost, loss: &Loss, signs: &Signs) -> Fi
         }
         None => {
             "Check that the inventory is up to date. To remove or rename a host, first run `apply` with \
-             `roles = []` for it. To lock out a compromised host, pass `--skip-check left-hosts`."
+             `roles = []` for it. `[access.clients]` admits a host that is managed elsewhere. To lock out a \
+             compromised host, pass `--skip-check left-hosts`."
         }
     };
+    Finding::new(CHECK, Some(&loss.on), Level::Failed, seen).with_remedy(help)
+}
+
+fn too_many(loss: &Loss) -> Finding {
+    let seen = format!("more than {MAX_HOSTS} hosts would lose their access, and some may still run");
+    let help = format!(
+        "Check that the inventory is up to date. Remove at most {MAX_HOSTS} hosts in one run, or pass \
+         `--skip-check left-hosts` if all are gone."
+    );
     Finding::new(CHECK, Some(&loss.on), Level::Failed, seen).with_remedy(help)
 }
 

@@ -1,7 +1,7 @@
 //! Reads the left hosts from the facts of etcd members and masters.
 
 use super::LeftHost;
-use crate::checks::Input;
+use crate::checks::{Input, Subject};
 use facts::{Facts, SettingFacts};
 use model::diagnostic::quantity;
 
@@ -26,6 +26,7 @@ pub(super) fn left_hosts(input: &Input<'_>, others: Vec<LeftHost>) -> Vec<LeftHo
         let nodes = fact("etcd_left_records").chain(fact("calico_left_records"));
         reported.extend(nodes.map(|host| LeftHost { is_node: true, ..host }));
         reported.extend(fact("mesos_master_left_agents").map(|host| LeftHost { is_agent: true, ..host }));
+        reported.extend(own_agent_of_site(subject));
     }
     for host in reported.into_iter().chain(others).filter(|host| host.address.is_some()) {
         match hosts.iter_mut().find(|known| known.address == host.address) {
@@ -37,6 +38,23 @@ pub(super) fn left_hosts(input: &Input<'_>, others: Vec<LeftHost>) -> Vec<LeftHo
         }
     }
     hosts
+}
+
+/// An agent that the site runs on a host with other roles. Masters report only the hosts that the inventory lacks.
+fn own_agent_of_site(Subject { host, facts, .. }: &Subject<'_>) -> Option<LeftHost> {
+    let mut installed = facts.receipt.iter().flat_map(|receipt| &receipt.roles);
+    if host.has(super::AGENT) || installed.any(|role| role.as_str() == super::AGENT) {
+        return None;
+    }
+    let mut programs = facts.environment.listeners.iter().filter_map(|listener| listener.process.as_ref());
+    programs.any(|process| ["mesos-slave", "mesos-agent"].contains(&process.name.as_str())).then(|| {
+        LeftHost {
+            name: host.name.to_string(),
+            address: Some(host.address),
+            is_agent: true,
+            ..LeftHost::default()
+        }
+    })
 }
 
 pub(super) fn setting<'a>(facts: &'a Facts, name: &str) -> Option<&'a str> {

@@ -29,6 +29,10 @@ pub enum DeletionKind {
     Pool,
     /// A host's BGP peer that an earlier inventory declared.
     Peer,
+    /// Calico's endpoint of a task that has ended.
+    Endpoint,
+    /// A member of etcd's cluster.
+    Member,
     /// The entries in a restored backup that the setting of this name replaces. They are unknown until it is loaded.
     Superseded,
 }
@@ -41,6 +45,8 @@ impl Deletion {
             DeletionKind::User => "user",
             DeletionKind::Pool => "pool",
             DeletionKind::Peer => "peer",
+            DeletionKind::Endpoint => "endpoint",
+            DeletionKind::Member => "member",
             DeletionKind::Superseded => "superseded",
         };
         format!("{kind}:{}", self.name)
@@ -54,6 +60,8 @@ impl fmt::Display for Deletion {
             DeletionKind::User => "the etcd user",
             DeletionKind::Pool => "the pool",
             DeletionKind::Peer => "the declared BGP peer",
+            DeletionKind::Endpoint => "the endpoint",
+            DeletionKind::Member => "the etcd member",
             DeletionKind::Superseded => "any outdated entry that the backup has for",
         };
         write!(f, "delete {kind} {}", self.name)?;

@@ -1,4 +1,4 @@
-//! Decides which address pools and BGP peers a plan deletes: only those that an applied inventory declared.
+//! Lists what a setting deletes. Of address pools and BGP peers, these are only those that an applied inventory declared.
 
 use std::net::Ipv4Addr;
 
@@ -14,6 +14,10 @@ const POOL: &str = "ip-pool";
 const PEERS: &str = "bgp-peers";
 /// The setting that waits for the peers, and then deletes the others. Its value has the same words.
 const SESSIONS: &str = "bgp-sessions";
+/// The settings whose current values list the addresses of ended tasks.
+const LEAKS: [&str; 2] = ["leaked-addresses", "leaked-docker-addresses"];
+/// The setting whose wanted value lists the addresses of etcd's leaving members.
+const MEMBERS: &str = "etcd-members";
 
 /// What is deleted when a setting gets the value `wanted`.
 pub(super) fn deletions(setting: &SettingName, wanted: &str, facts: &Facts) -> Vec<Deletion> {
@@ -27,8 +31,22 @@ pub(super) fn deletions(setting: &SettingName, wanted: &str, facts: &Facts) -> V
             };
             declared.map(|declared| dropped_peers(declared, wanted)).unwrap_or_default()
         }
-        _ => Vec::new(),
+        MEMBERS => by_address(DeletionKind::Member, wanted, "its vote"),
+        name => match facts.settings.get(name) {
+            Some(SettingFacts::Value(leaked)) if LEAKS.contains(&name) => {
+                by_address(DeletionKind::Endpoint, leaked, "its address, whose task has ended")
+            }
+            _ => Vec::new(),
+        },
     }
+}
+
+/// One deletion for each address in `value`.
+fn by_address(kind: DeletionKind, value: &str, holds: &str) -> Vec<Deletion> {
+    let addresses = value.split([' ', ',']).filter(|word| word.parse::<Ipv4Addr>().is_ok());
+    addresses
+        .map(|address| Deletion { kind, name: address.to_owned(), holds: vec![holds.to_owned()] })
+        .collect()
 }
 
 /// What a setting also deletes after a restore: the pool before it was enlarged, or peers that were dropped since.

@@ -43,7 +43,7 @@ impl Bench {
 /// A host without packages, and with only the files of ZooKeeper, etcd and the firewall. Hundreds of runs are faster without the rest.
 fn lean(mut host: DesiredHost) -> Arc<DesiredHost> {
     let is_kept = |path: &HostPath| {
-        ["/zoo.cfg", "/myid", "/etcd.conf", ".nft", "/firewall-addresses"]
+        ["/zoo.cfg", "/myid", "/etcd.conf", ".nft", "/firewall-addresses", "/authenticate_slaves"]
             .iter()
             .any(|end| path.as_str().ends_with(end))
     };

@@ -19,7 +19,7 @@ fn decide(mut bench: Bench, users: &str, is_forced: bool) -> Vec<String> {
     }
     let plans = bench.plans();
     let input = bench.input(&plans);
-    let hosts = LeftHosts::find(&input);
+    let hosts = LeftHosts::find(&input, &Answers::new());
     let answers = hosts.questions(&input, &Answers::new()).into_iter().map(|(host, questions)| {
         (host, questions.into_iter().map(|question| (question, Answer::Bytes(Vec::new()))).collect())
     });
