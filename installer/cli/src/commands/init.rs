@@ -5,6 +5,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{Common, Exit, Failure};
+use crate::support::dns_refresh;
 use config::roles::{Catalogue, HostKind};
 use data::Data;
 use data::template::{Shape, Template};
@@ -61,6 +62,8 @@ struct Context<'a> {
     containerizers: Vec<&'a str>,
     /// All containerizers that the role files define.
     all_containerizers: Vec<&'a str>,
+    /// The seconds between the refreshes of Mesos-DNS that suit this number of hosts.
+    dns_refresh: usize,
     /// The groups of hosts.
     hosts: Vec<Hosts<'a>>,
 }
@@ -91,6 +94,7 @@ fn inventory(args: &Args, data: &Data) -> Result<String, Failure> {
         schema: &args.schema,
         containerizers: all.iter().copied().filter(asked).map(AsRef::as_ref).collect(),
         all_containerizers: all.iter().map(|name| name.as_str()).collect(),
+        dns_refresh: dns_refresh::for_new_cluster(args.masters as usize, args.agents as usize),
         hosts,
     };
     let diagnostic = |diagnostic| Failure::usage(Diagnostics::from(diagnostic));
@@ -197,6 +201,22 @@ mod tests {
         assert_eq!(many[153], "agent-151 172.24.197.254");
         assert_eq!(many[154], "agent-152 172.24.198.1");
         assert_eq!(many[502], "agent-500 172.24.199.95");
+    }
+
+    #[test]
+    fn the_refresh_interval_is_the_shortest_that_validate_accepts() {
+        let data = Data::built_in();
+        let warns = |text: &str| dns_refresh::warning(&testkit::fixtures::resolve(text, &data).0).is_some();
+        for (masters, agents, seconds) in [(1, 0, 1), (3, 198, 1), (3, 199, 2), (5, 500, 7), (1, 2000, 101)] {
+            let args = Args { masters, agents, containerizers: Vec::new(), schema: String::new() };
+            let text = inventory(&args, &data).unwrap();
+            let setting = |seconds: u32| format!("mesos_dns_refresh = \"{seconds}s\"");
+            assert!(text.contains(&setting(seconds)) && !warns(&text), "{agents}");
+            assert!(
+                seconds == 1 || warns(&text.replace(&setting(seconds), &setting(seconds - 1))),
+                "{agents}"
+            );
+        }
     }
 
     #[test]

@@ -1,26 +1,43 @@
-//! Advises a longer refresh interval if Mesos-DNS would keep the leading master busy.
+//! The shortest refresh interval at which Mesos-DNS does not keep the leading master busy.
+//!
+//! The load is the rate of requests times the size of the state, which grows with the number of agents. The limits are
+//! extrapolated from `bench/refresh`.
 
 use config::resolve::Cluster;
 use model::diagnostic::Explanation;
 
-/// The most agents that can each fetch the master's state every second, according to `bench/refresh`.
+/// The most agents that can each fetch the master's state every second.
 const AGENTS_AT_ONE_SECOND: usize = 16;
+/// The same, with the role `state-copy`.
+const AGENTS_WITH_COPY: usize = 200;
 
-/// The master's load is the rate of requests times the size of its state, which grows with the number of agents.
+/// The interval in seconds for `init`, which gives every host a Mesos-DNS.
+pub(crate) fn for_new_cluster(masters: usize, agents: usize) -> usize {
+    shortest(masters + agents, agents, AGENTS_WITH_COPY)
+}
+
+fn shortest(servers: usize, agents: usize, limit: usize) -> usize {
+    (servers * agents).div_ceil(limit.pow(2)).max(1)
+}
+
 pub(crate) fn warning(cluster: &Cluster) -> Option<Explanation> {
     let servers = cluster.with_role("mesos-dns");
     let intervals: Vec<u64> =
         servers.filter_map(|host| host.vars.get("mesos_dns_refresh")?.as_u64()).collect();
     let rate: f64 = intervals.iter().map(|seconds| 1.0 / *seconds as f64).sum();
-    let (agents, limit) = (cluster.with_role("mesos-agent").count(), AGENTS_AT_ONE_SECOND.pow(2));
-    let advised = (intervals.len() * agents).div_ceil(limit);
-    ((rate * agents as f64).round() > limit as f64).then(|| {
+    let agents = cluster.with_role("mesos-agent").count();
+    let (limit, alternative) = match cluster.has("state-copy") {
+        true => (AGENTS_WITH_COPY, "and use marathon-lb"),
+        false => (AGENTS_AT_ONE_SECOND, "or give every master the role `state-copy`"),
+    };
+    let advised = shortest(intervals.len(), agents, limit);
+    ((rate * agents as f64).round() > limit.pow(2) as f64).then(|| {
         Explanation::new(
             format!(
                 "Mesos-DNS fetches the state of {agents} agents {rate:.1} times a second, which slows \
                  the leading master"
             ),
-            format!("set `mesos_dns_refresh` to \"{advised}s\" or more, and use marathon-lb"),
+            format!("set `mesos_dns_refresh` to \"{advised}s\" or more, {alternative}"),
         )
     })
 }

@@ -128,6 +128,7 @@ fn validate_lists_the_defaults_that_an_earlier_inventory_is_missing() {
     assert_eq!(notes(&stdout(&run(directory.path(), &["init"]))), "");
     insta::assert_snapshot!(notes(include_str!("../stored/0.4.0/inventories/init.toml")), @r#"
     note: this inventory is missing these default settings (run `init` to see them explained):
+      [[hosts]] roles = ["master", "state-copy"]
       [[hosts]] roles = ["agent", "task-dns", "task-logs"]
       [vars] docker_log_max_size = "10m"
       [vars] docker_only_mesos_dns = true
@@ -136,7 +137,7 @@ fn validate_lists_the_defaults_that_an_earlier_inventory_is_missing() {
       [vars] mesos_dns_refresh = "1s"
       [vars] mesos_dns_timeout = "1s"
       [vars] mesos_dns_ttl = "1s"
-      [vars] mesos_master_flags = { max_slave_ping_timeouts = 24 }
+      [vars] mesos_master_flags = { max_completed_tasks_per_framework = 100, max_slave_ping_timeouts = 24 }
     "#);
 }
 
@@ -150,7 +151,8 @@ fn init_gives_hosts_the_roles_that_ask_for_them() {
     let made = run(directory.path(), &["--data", "site", "init"]);
     let text = stdout(&made);
     assert!(
-        text.contains("roles = [\"agent\", \"metrics\", ") && text.contains("roles = [\"master\"]"),
+        text.contains("roles = [\"agent\", \"metrics\", ")
+            && text.contains("roles = [\"master\", \"state-copy\"]"),
         "{text}"
     );
     assert!(text.contains("containerizers = [\"mesos\", \"docker\", \"jail\"]"), "{text}");
@@ -170,7 +172,7 @@ fn every_command_knows_a_new_component() {
         stdout(&output)
     };
     let inventory = succeed(&["init", "--masters", "3"]);
-    assert!(inventory.contains("roles = [\"master\", \"store\"]"), "{inventory}");
+    assert!(inventory.contains("roles = [\"master\", \"store\", \"state-copy\"]"), "{inventory}");
     fs_err::write(directory.path().join("inventory.toml"), inventory).unwrap();
     assert!(succeed(&["validate", "inventory.toml"]).contains("no errors"));
     assert!(succeed(&["schema"]).contains("store_port"));

@@ -159,6 +159,7 @@ pub(super) fn placement(
     }
     if all_known {
         containerizers(cluster, inventory, diagnostics);
+        state_copy(cluster, diagnostics);
     }
     collisions::networks(cluster, inventory, diagnostics);
     super::bgp::check(cluster, diagnostics, &mut notes);
@@ -390,6 +391,20 @@ impl ClusterHost {
                 number => PortRange::one(u16::try_from(number.as_u64()?).ok()?),
             },
         }
+    }
+}
+
+/// Requires the role `state-copy` on all masters or on none.
+fn state_copy(cluster: &Cluster, diagnostics: &mut Diagnostics) {
+    let masters = || cluster.with_role("mesos-master");
+    let [with, without] = [true, false].map(|has| masters().find(|host| host.has("state-copy") == has));
+    if let (Some(with), Some(without)) = (with, without) {
+        let message = format!(
+            "`{}` is missing the role `state-copy`, which `{}` has, so names would freeze while it leads",
+            without.name, with.name
+        );
+        let help = "add \"state-copy\" to the `roles` of every master, or remove it from all";
+        diagnostics.push(Diagnostic::new(&without.place, message).help(help));
     }
 }
 

@@ -52,6 +52,9 @@ impl Resolved {
                 place: host.place.clone(),
             })
             .collect();
+        let roles = roles.without_unused_needs(|role| {
+            inventory.external.contains_key(role) || hosts.iter().any(|host| host.has(role.as_str()))
+        });
         let ensembles = ensemble::all(inventory, &mut hosts, &roles, &mut diagnostics);
         let mut cluster = Cluster {
             name: inventory.name.clone(),

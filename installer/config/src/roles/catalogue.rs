@@ -71,6 +71,17 @@ impl Catalogue {
         self
     }
 
+    /// Removes the optional dependencies on roles that the cluster does not use.
+    pub(crate) fn without_unused_needs(
+        mut self: Arc<Self>,
+        is_used: impl Fn(&RoleName) -> bool,
+    ) -> Arc<Self> {
+        for role in Arc::make_mut(&mut self).roles.values_mut() {
+            role.definition.needs.retain(|need| !need.optional || is_used(&need.role.value));
+        }
+        self
+    }
+
     /// Finds a role by name.
     pub fn get(&self, name: &str) -> Option<&Role> {
         self.roles.get(name)

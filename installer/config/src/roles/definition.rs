@@ -161,6 +161,9 @@ pub struct Need {
     pub role: Spanned<RoleName>,
     /// Where the needed role must be installed.
     pub on: Where,
+    /// Whether the dependency applies only if some host has the needed role.
+    #[serde(default)]
+    pub optional: bool,
     /// Whether this role's program can use TLS to connect to the needed role's service only if it has a client
     /// certificate.
     #[serde(default)]

@@ -139,7 +139,8 @@ impl Role {
     }
 
     /// Completes an operator's copy of a built-in role file. `original` is the built-in file. If the copy is missing a
-    /// file, variable or export that the built-in templates require, the missing entry is taken from `original`.
+    /// file, variable, export or optional dependency that the built-in templates require, the missing entry is taken
+    /// from `original`.
     fn complete_from(&mut self, original: &Source) {
         let (Some(original), _) = Self::read(self.name.clone(), original) else { return };
         for (name, variable) in original.vars.into_iter().filter(|(_, variable)| variable.in_copies) {
@@ -147,6 +148,11 @@ impl Role {
         }
         for (name, export) in original.exports.into_iter().filter(|(_, export)| export.in_copies) {
             self.exports.entry(name).or_insert(export);
+        }
+        for need in original.definition.needs.into_iter().filter(|need| need.optional) {
+            if self.needs.iter().all(|own| own.role.value != need.role.value) {
+                self.definition.needs.push(need);
+            }
         }
         for file in original.definition.files.into_iter().filter(|file| file.in_copies) {
             if self.files.iter().all(|own| own.path.fixed() != file.path.fixed()) {

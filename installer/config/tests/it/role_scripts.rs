@@ -18,6 +18,7 @@ mod programs;
 mod proxies;
 mod reservations;
 mod resolvers;
+mod state_copy;
 mod watchdog;
 
 use std::fs::Permissions;

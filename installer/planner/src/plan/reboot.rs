@@ -89,7 +89,7 @@ pub(crate) fn outages(cluster: &Cluster, desired: &DesiredHost, facts: &Facts) -
     }
     let master = installed(desired, facts).find(|unit| unit.role.as_str() == "mesos-master");
     let elects = |unit| is_indispensable(cluster, unit) || leaders(&desired.units, facts).contains(&unit);
-    if master.is_some_and(elects) && cluster.with_role("mesos-dns").next().is_some() {
+    if master.is_some_and(elects) && cluster.has("mesos-dns") && !cluster.has("state-copy") {
         outages
             .push("task names will not resolve for 10 to 30 s after the next master is elected".to_owned());
     }

@@ -42,6 +42,8 @@ pub(crate) struct Lab {
     pub(crate) limiting_ssh: Vec<&'static str>,
 }
 
+/// The roles of a master in `init`'s inventory.
+pub(crate) const DEFAULT_MASTER: [&str; 2] = ["master", "state-copy"];
 /// The roles of an agent in `init`'s inventory.
 pub(crate) const DEFAULT_AGENT: [&str; 3] = ["agent", "task-dns", "task-logs"];
 
@@ -54,9 +56,9 @@ impl Lab {
     pub(crate) fn with_defaults(name: &str, masters: usize, agents: usize) -> Self {
         let mut lab = Self::up(name, masters, agents);
         let mut own = std::mem::replace(&mut lab.inventory, init_inventory());
-        let hosts = own["hosts"].as_array_mut().unwrap().iter_mut();
-        for host in hosts.filter(|host| host["roles"][0].as_str() == Some("agent")) {
-            host["roles"] = lab.inventory["hosts"][1]["roles"].clone();
+        for host in own["hosts"].as_array_mut().unwrap() {
+            let is_agent = host["roles"][0].as_str() == Some("agent");
+            host["roles"] = lab.inventory["hosts"][usize::from(is_agent)]["roles"].clone();
         }
         lab.inventory
             .extend(["hosts", "ssh", "packages"].map(|key| (key.to_owned(), own.remove(key).unwrap())));

@@ -27,7 +27,7 @@ fn members_come_and_go_and_all_data_stays() {
     lab.set("rollout", "drain", "never");
     // Marathon and Mesos-DNS come, go and move with the third master.
     for master in ["master-2", "master-4", "master-5"] {
-        lab.set_roles(master, &["zookeeper", "etcd", "mesos-master"]);
+        lab.set_roles(master, &["zookeeper", "etcd", "mesos-master", "state-copy"]);
     }
     let all = lab.inventory["hosts"].clone();
     lab.set_hosts(Vec::new());
@@ -162,7 +162,7 @@ fn a_member_moves_with_its_data(lab: &mut Lab) {
     let (old, new) = (lab.address(103), lab.address(203));
     let members = format!("{HERE}; v3 member list; grep ^server /etc/zookeeper/zoo.cfg");
     let before = lab.on("master-1", &members);
-    let units = "mesos-dns marathon mesos-master etcd zookeeper";
+    let units = "mesos-dns state-copy marathon mesos-master etcd zookeeper";
     let change = format!(
         "systemctl stop {units}; ip address flush eth0; ip address add {new}/24 dev eth0; systemctl start --no-block {units}"
     );

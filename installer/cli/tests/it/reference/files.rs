@@ -68,7 +68,15 @@ pub(crate) fn roles(data: &Data) -> String {
             "needs",
             role.needs
                 .iter()
-                .map(|n| format!("[`{0}`](#{0}) {1}{2}", n.role.value, place(n.on), only(&n.containerizer)))
+                .map(|n| {
+                    let optional = if n.optional { " (optional)" } else { "" };
+                    format!(
+                        "[`{0}`](#{0}) {1}{2}{optional}",
+                        n.role.value,
+                        place(n.on),
+                        only(&n.containerizer)
+                    )
+                })
                 .collect(),
         );
         list("packages", role.packages.iter().map(|package| code(&package.value)).collect());

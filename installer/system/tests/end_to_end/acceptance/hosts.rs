@@ -25,7 +25,7 @@ pub(super) fn add_masters(lab: &mut Lab) {
     let mut hosts = lab.inventory["hosts"].as_array().unwrap().clone();
     for (name, place) in FURTHER_MASTERS.into_iter().zip(102..) {
         let address = lab.address(place);
-        hosts.push(toml::toml! { name = name address = address roles = ["master"] }.into());
+        hosts.push(toml::toml! { name = name address = address roles = ["master", "state-copy"] }.into());
     }
     lab.set_hosts(hosts);
     lab.set_roles("agent-1", &DEFAULT_AGENT);

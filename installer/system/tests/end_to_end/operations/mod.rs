@@ -18,6 +18,7 @@ fn a_cluster_is_supplied_patched_and_diagnosed() {
     lab.apply().exit(0);
     definitions::what_marathon_has_a_default_for_is_accepted(&lab);
     names::tasks_resolve_the_clusters_and_the_sites_names(&lab);
+    names::outlast_an_election(&lab);
     registry::calico_and_tasks_pull_with_ca_and_login(&mut lab);
     patching::an_upgrade_leaves_the_release_alone(&lab);
     diagnosis::a_full_disk_is_named(&lab);

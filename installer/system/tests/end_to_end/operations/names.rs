@@ -1,4 +1,4 @@
-//! The role `task-dns`, on a cluster with `init`'s inventory.
+//! The roles `task-dns` and `state-copy`, on a cluster with `init`'s inventory.
 
 use crate::harness::Lab;
 
@@ -16,6 +16,29 @@ while True:
 "#;
 
 const SITE_NAME: &str = "getent ahostsv4 wiki.example.org | grep -F 192.0.2.7";
+
+/// Marathon is stopped, so the new leader lists the task only as an orphan.
+pub(super) fn outlast_an_election(lab: &Lab) {
+    let app = serde_json::json!({"id": "/lasting", "cpus": 0.1, "mem": 32, "cmd": "exec sleep 3600"});
+    let lookup = "getent ahostsv4 lasting.marathon.mesos";
+    lab.launch_file(&app).exit(0);
+    lab.eventually_on("agent-1", "the task's name", lookup);
+
+    lab.on("master-1", "systemctl stop marathon && systemctl restart mesos-master");
+    let is_withheld =
+        format!("curl -s {}:5053/master/state.json | grep 'waits for a framework'", lab.address(101));
+    lab.eventually_on("agent-1", "a withheld state", &is_withheld);
+    let now = lab.on("agent-1", "date +%s");
+    let has_refreshed =
+        format!("journalctl -u mesos-dns --since @$(({now} + 1)) | grep 'keeping old DNS state'");
+    lab.eventually_on("agent-1", "a refresh after the election", &has_refreshed);
+    lab.on("agent-1", lookup);
+
+    lab.apply().exit(0);
+    lab.run("verify", &[]).exit(0);
+    lab.apps("remove", &["/lasting"]).exit(0);
+    lab.eventually_on("agent-1", "the removal of the name", &format!("! {lookup}"));
+}
 
 pub(super) fn tasks_resolve_the_clusters_and_the_sites_names(lab: &Lab) {
     let (site, agent) = (lab.address(99), lab.address(102));

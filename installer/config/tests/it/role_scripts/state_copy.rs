@@ -1,0 +1,76 @@
+//! The role `state-copy`, and what it changes for Mesos-DNS.
+
+use std::process::Command;
+
+use config::desired::DesiredHost;
+use data::Data;
+use model::HostPath;
+use serde_json::{Value, json};
+use testkit::fixtures::{rendered, resolve};
+
+use crate::role_scripts::{INVENTORY, Place, fact};
+
+fn with_copy() -> String {
+    INVENTORY.replace(r#"["master"]"#, r#"["master", "state-copy"]"#)
+}
+
+fn master(inventory: &str, data: &Data) -> DesiredHost {
+    rendered(inventory, data).unwrap().remove(0)
+}
+
+fn dns_waits_for_the_copy(host: &DesiredHost) -> bool {
+    let unit = host.units.iter().find(|unit| unit.role.as_str() == "mesos-dns").unwrap();
+    unit.needs.iter().any(|role| role.as_str() == "state-copy")
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn the_publisher_passes_its_tests() {
+    let program = concat!(env!("CARGO_MANIFEST_DIR"), "/../../templates/state-copy/publisher.py");
+    let output =
+        Command::new("python3").args(["-c", include_str!("test_publisher.py"), program]).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+}
+
+#[test]
+fn mesos_dns_reads_and_needs_the_copy_only_if_masters_have_it() {
+    for (inventory, has_copy, port) in [(INVENTORY, false, 5050), (with_copy().as_str(), true, 5053)] {
+        let host = master(inventory, &Data::built_in());
+        let file = &host.files[&"/etc/mesos-dns/config.json".parse::<HostPath>().unwrap()];
+        let config: Value = serde_json::from_str(&file.content).unwrap();
+        let masters = [1, 2, 3].map(|number| format!("10.0.0.{number}:{port}"));
+        assert_eq!(config["masters"], json!(masters));
+        assert_eq!((config["zk"].is_null(), dns_waits_for_the_copy(&host)), (has_copy, has_copy));
+    }
+}
+
+#[test]
+fn an_older_copy_of_the_dns_role_gets_the_dependency() {
+    let (mut data, path) = (Data::built_in(), "roles/mesos-dns.toml");
+    let text = data.text(path).unwrap().text().to_owned();
+    data.insert(
+        path,
+        Vec::from_iter(text.split("\n\n").filter(|table| !table.contains("state-copy"))).join("\n\n"),
+    );
+    assert!(dns_waits_for_the_copy(&master(&with_copy(), &data)));
+}
+
+#[test]
+fn all_masters_have_the_role_and_no_other_host() {
+    let errors =
+        |roles| resolve(&with_copy().replace(r#"["agent"]"#, roles), &Data::built_in()).1.to_string();
+    assert!(errors("['mesos-master']").contains("`a1` is missing the role `state-copy`"));
+    assert!(errors("['agent', 'state-copy']").contains("needs `mesos-master` on the same host"));
+}
+
+#[test]
+fn names_count_as_frozen_after_two_minutes() {
+    let place = Place::new();
+    let script = fact(&master(&with_copy(), &Data::built_in()), "state_copy_frozen");
+    let script = script.replace("/run/state-copy", "/var/lib");
+    assert_eq!(place.says(&script), "no");
+    for (seconds, expected) in [(120, "no"), (121, "no master is elected")] {
+        fs_err::write(place.path("frozen"), format!("{seconds} no master is elected\n")).unwrap();
+        assert_eq!(place.says(&script), expected);
+    }
+}

@@ -1,0 +1,291 @@
+#!/usr/bin/python3 -IS
+# Written by calico-mesos-install: change the inventory, not this file.
+"""Serves Mesos-DNS a copy of the local master's state, while that master leads and knows the running tasks.
+
+Mesos-DNS keeps its records if a response is not JSON, and tries the next master. Runs with Python 3.6 and later.
+"""
+
+import argparse
+import contextlib
+import gzip
+import http.client
+import http.server
+import json
+import os
+import socketserver
+import ssl
+import threading
+import time
+from typing import Any, Dict, List, Optional, Set
+
+Json = Dict[str, Any]
+
+# All times are in seconds.
+PAUSE = 0.5
+MASTER_TIMEOUT = 20
+PEER_TIMEOUT = 1
+# The longest wait after an election. A framework may never return.
+ELECTION_TIMEOUT = 90
+# The wait for the next agent of the registry. One whose secret was replaced exits, and systemd starts it 20 s later.
+AGENT_TIMEOUT = 45
+# The wait for the next agent if the registry does not show which ones exist.
+UNKNOWN_AGENT_TIMEOUT = 20
+# Then a follower is ready without the leader's copy. After a change of ports, the leader's publisher may restart last.
+FOLLOWER_TIMEOUT = 30
+# Masters exit if they cannot recover the registry within a minute, so a new one may be first used after their second start.
+NEW_REGISTRY_AGE = 120
+
+STATE_PATH = "/master/state.json"
+ADDRESS_LABELS = ("Docker.NetworkSettings.IPAddress", "MesosContainerizer.NetworkSettings.IPAddress")
+NETWORK_ERRORS = (OSError, http.client.HTTPException)
+
+
+class Withheld(Exception):
+    """The reason why this host has no copy."""
+
+
+def pick(source: Json, *keys: str) -> Json:
+    return {key: source[key] for key in keys if key in source}
+
+
+def running_status(task: Json) -> Json:
+    """The status from which Mesos-DNS takes the task's address. It also has the last result of a `COMMAND` check."""
+    running = (status for status in task["statuses"] if status["state"] == "TASK_RUNNING")
+    return max(running, key=lambda status: status["timestamp"], default={})
+
+
+def name_of(task: Json) -> str:
+    return task.get("discovery", {}).get("name") or task["name"]
+
+
+def prefer_healthy(tasks: List[Json]) -> List[Json]:
+    """Before its first result, a task looks like one without a check, so only a healthy task of the same name can hide it."""
+    served = {name_of(task) for task in tasks if running_status(task).get("healthy")}
+    return [task for task in tasks if name_of(task) not in served or running_status(task).get("healthy")]
+
+
+def copy_task(task: Json) -> Json:
+    status, discovery = running_status(task), task.get("discovery", {})
+    labels = [label for label in status.get("labels", []) if label["key"] in ADDRESS_LABELS]
+    networks = [pick(network, "ip_address", "ip_addresses") for network in status.get("container_status", {}).get("network_infos", [])]
+    ports = [pick(port, "name", "number", "protocol") for port in discovery.get("ports", {}).get("ports", [])]
+    return dict(
+        pick(task, "id", "name", "slave_id", "state"),
+        resources=pick(task["resources"], "ports"),
+        discovery=dict(pick(discovery, "name"), ports={"ports": ports}),
+        statuses=[dict(pick(status, "state", "timestamp"), labels=labels, container_status={"network_infos": networks})],
+    )
+
+
+def copy_state(state: Json, follow_health: bool) -> Json:
+    """Only what Mesos-DNS turns into records (records/generator.go of 0.6.0). Flags, labels and containers can hold credentials."""
+    frameworks = []
+    for framework in state["frameworks"]:
+        tasks = [task for task in framework["tasks"] if task["state"] == "TASK_RUNNING"]
+        if follow_health:
+            tasks = prefer_healthy(tasks)
+        frameworks.append(dict(pick(framework, "name", "hostname", "pid"), tasks=[copy_task(task) for task in tasks]))
+    agents = [pick(agent, "id", "hostname", "pid") for agent in state["slaves"]]
+    return {"leader": state["leader"], "slaves": agents, "frameworks": frameworks}
+
+
+class Election:
+    """Decides when a new leader's state is complete. From then on, a missing agent or framework is an ordinary change."""
+
+    def __init__(self, elected_time: float, agents: Optional[Set[str]], is_complete: bool) -> None:
+        self.elected_time = elected_time
+        # Host names, since a rebooted agent can have a new ID. None if they are unknown.
+        self.agents = agents
+        self.is_complete = is_complete
+        self.began = self.last_return = time.monotonic()
+        self.returned = 0
+
+    def require_complete(self, state: Json) -> None:
+        now = time.monotonic()
+        if self.is_complete or now - self.began >= ELECTION_TIMEOUT:
+            return
+        returned = sum("reregistered_time" in agent for agent in state["slaves"])
+        if returned > self.returned:
+            self.returned, self.last_return = returned, now
+        if self.agents is None:
+            if now - self.last_return < UNKNOWN_AGENT_TIMEOUT:
+                raise Withheld("the new leader waits for agents that its registry may not list")
+        elif now - self.last_return < AGENT_TIMEOUT:
+            missing = self.agents - {agent["hostname"] for agent in state["slaves"]}
+            if missing:
+                raise Withheld(f"the new leader waits for the agent {min(missing)}")
+        if any(task["state"] == "TASK_RUNNING" for task in state.get("orphan_tasks", [])):
+            raise Withheld("the new leader waits for a framework with running tasks")
+        self.is_complete = True
+
+
+class Publisher:
+    def __init__(self, options: argparse.Namespace) -> None:
+        self.options = options
+        self.election: Optional[Election] = None
+        self.compressed: Optional[bytes] = None
+        self.status = "it has not read the master's state yet"
+        # Whether Mesos-DNS may start: a master has had a copy since this program started.
+        self.is_ready = False
+        # When any master last had a copy: by the wall clock, for comparison with a file, and by the monotonic one.
+        self.published_time = 0.0
+        self.frozen_since = time.monotonic()
+
+    def fetch(self, path: str) -> Optional[Json]:
+        """Returns None if the master denies or redirects the request."""
+        connection = http.client.HTTPConnection(self.options.master, timeout=MASTER_TIMEOUT)
+        if self.options.tls:
+            # The connection stays on this host and carries no credential.
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+            connection = http.client.HTTPSConnection(self.options.master, timeout=MASTER_TIMEOUT, context=context)
+        with contextlib.closing(connection):
+            connection.request("GET", path)
+            response = connection.getresponse()
+            if response.status >= 500:
+                raise Withheld(f"the master responds with status {response.status}")
+            return json.loads(response.read().decode(errors="replace")) if response.status == 200 else None
+
+    def has_new_registry(self, elected_time: float) -> bool:
+        """A new registry lists the agents that have returned so far, and so always looks complete. LevelDB never rewrites LOCK."""
+        try:
+            created = os.stat(os.path.join(self.options.work_dir, "replicated_log/LOCK")).st_mtime
+        except OSError:
+            return True
+        return created > max(self.published_time, elected_time - NEW_REGISTRY_AGE)
+
+    def begin_election(self, elected_time: float) -> Election:
+        registry = self.fetch("/registrar(1)/registry")
+        if registry == {}:
+            raise Withheld("the elected master has not recovered its registry")
+        agents = None
+        if registry and not self.has_new_registry(elected_time):
+            agents = {agent["info"]["hostname"] for agent in registry.get("slaves", {}).get("slaves", [])} or None
+        is_past = not self.is_ready and time.time() - elected_time >= ELECTION_TIMEOUT
+        return Election(elected_time, agents, is_past)
+
+    def complete_state(self) -> Json:
+        state = self.fetch(STATE_PATH)
+        if state is None:
+            raise Withheld("the master denies or redirects the request for its state")
+        if "elected_time" not in state:
+            # A restarted master follows its former self until that session expires.
+            if state.get("leader") in (None, state["pid"]):
+                raise Withheld("no master is elected")
+            if time.monotonic() - self.frozen_since >= FOLLOWER_TIMEOUT:
+                self.is_ready = True
+            raise Withheld(f"this master follows {state['leader']}")
+        if self.election is None or self.election.elected_time != state["elected_time"]:
+            self.election = self.begin_election(state["elected_time"])
+        self.election.require_complete(state)
+        return state
+
+    def refresh(self) -> None:
+        compressed = None
+        try:
+            copy = copy_state(self.complete_state(), self.options.follow_health)
+            compressed = gzip.compress(json.dumps(copy, separators=(",", ":")).encode(), compresslevel=3)
+            status = "the state is published"
+        except Withheld as reason:
+            status = str(reason)
+        except NETWORK_ERRORS as error:
+            status = f"the master does not respond ({type(error).__name__})"
+        except (ValueError, LookupError, TypeError, AttributeError) as error:
+            status = f"the master's response is invalid ({type(error).__name__}: {error})"
+        if status != self.status:
+            print(status, flush=True)
+        self.compressed, self.status = compressed, status
+
+    def peer_publishes(self, peer: str) -> bool:
+        try:
+            with contextlib.closing(http.client.HTTPConnection(peer, self.options.port, timeout=PEER_TIMEOUT)) as connection:
+                connection.request("HEAD", STATE_PATH)
+                return connection.getresponse().status == 200
+        except NETWORK_ERRORS:
+            return False
+
+    def report(self) -> None:
+        """Keeps `SECONDS REASON` in a file while no master has a copy. Names must not depend on free space for it."""
+        path = self.options.frozen_file
+        with contextlib.suppress(OSError):
+            if self.compressed or any(map(self.peer_publishes, self.options.peer)):
+                self.published_time, self.frozen_since = time.time(), time.monotonic()
+                self.is_ready = True
+                os.remove(path)
+            else:
+                with open(f"{path}.new", "w", encoding="utf-8") as file:
+                    print(int(time.monotonic() - self.frozen_since), self.status, file=file)
+                os.replace(f"{path}.new", path)
+
+
+class Server(socketserver.ThreadingTCPServer):
+    allow_reuse_address = True
+    daemon_threads = True
+    request_queue_size = 1024
+
+    def __init__(self, publisher: Publisher) -> None:
+        super().__init__((publisher.options.listen, publisher.options.port), Handler)
+        self.publisher = publisher
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    server: Server
+    timeout = 10
+
+    def handle(self) -> None:
+        with contextlib.suppress(ConnectionError):
+            super().handle()
+
+    def do_GET(self) -> None:
+        publisher = self.server.publisher
+        compressed = publisher.compressed
+        if self.path == "/health" and publisher.is_ready:
+            self.respond(200, b"it is ready\n")
+        elif self.path not in ("/health", STATE_PATH, "/master/state"):
+            self.respond(404, b"not found\n")
+        elif self.path == "/health" or compressed is None:
+            self.respond(503, f"{publisher.status}\n".encode())
+        elif "gzip" in self.headers.get("Accept-Encoding", ""):
+            self.respond(200, compressed, is_compressed=True)
+        else:
+            self.respond(200, gzip.decompress(compressed))
+
+    def do_HEAD(self) -> None:
+        self.send_response(200 if self.server.publisher.compressed else 503)
+        self.end_headers()
+
+    def respond(self, status: int, body: bytes, is_compressed: bool = False) -> None:
+        self.send_response(status)
+        self.send_header("Content-Length", str(len(body)))
+        if is_compressed:
+            self.send_header("Content-Encoding", "gzip")
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_: Any) -> None:
+        """Every agent sends a request every second."""
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--listen", required=True, metavar="ADDRESS")
+    parser.add_argument("--port", required=True, type=int)
+    parser.add_argument("--frozen-file", required=True, help="exists while no master has a copy")
+    parser.add_argument("--master", required=True, metavar="ADDRESS:PORT")
+    parser.add_argument("--work-dir", required=True, help="the master's work directory")
+    parser.add_argument("--tls", action="store_true", help="connect to the master with TLS")
+    parser.add_argument("--follow-health", action="store_true", help="if a name has healthy tasks, omit its others")
+    parser.add_argument("--peer", action="append", default=[], metavar="ADDRESS", help="another master")
+    publisher = Publisher(parser.parse_args())
+    threading.Thread(target=Server(publisher).serve_forever, daemon=True).start()
+    while True:
+        began = time.monotonic()
+        publisher.refresh()
+        elapsed = time.monotonic() - began
+        publisher.report()
+        # The master does nothing else while it serves its state, so it keeps at least half of its time.
+        time.sleep(max(PAUSE, elapsed) if publisher.compressed else PAUSE)
+
+
+if __name__ == "__main__":
+    main()
