@@ -3,13 +3,12 @@
 import base64
 import json
 import logging
-import os
 import socket
 import threading
 import time
 import uuid
 
-from standin import VERSION, program, web, zookeeper
+from standin import VERSION, program, registry, web, zookeeper
 from standin.flags import MASTER, Flags
 from standin.tasks import read_json
 
@@ -28,6 +27,7 @@ class Master:
         self.lock, self.agents, self.schedulers, self.closed = threading.RLock(), {}, {}, {}
         # By framework: its role and user, which like the real master this one never updates.
         self.registrations = {}
+        self.registry = registry.Registry(flags["work_dir"])
         self.credentials = read_json(flags["credentials"])["credentials"] if flags["credentials"] else []
         # The MasterInfo that this master publishes in ZooKeeper; its own `ip` is the four bytes as a number.
         address = {"hostname": identity.hostname, "ip": identity.ip, "port": identity.address[1]}
@@ -87,6 +87,8 @@ class Master:
         with self.lock:
             late = time.monotonic() - self.patience
             self.agents = {name: agent for name, agent in self.agents.items() if agent["heard"] > late}
+            if path == "/registrar(1)/registry":
+                return self.registry.store(self.agents) if self.leads() and self.recovered else {}
             if path == "/state":
                 return self.state()
             if path == "/slaves":
@@ -116,9 +118,12 @@ class Master:
         self.agents = {other: agent for other, agent in self.agents.items() if agent["pid"] != told["pid"]}
         if not told.get("leaves"):
             self.agents[name] = told | {"id": name, "heard": time.monotonic()}
+            if not name.startswith(self.id):
+                self.agents[name]["reregistered_time"] = self.elected_time
             if told["pid"] not in self.closed:
                 self.closed[told["pid"]] = 0.0
                 threading.Thread(target=self.link, args=(told["pid"],), daemon=True, name="link").start()
+        self.registry.store(self.agents)
         return {"id": name, "seconds": self.interval}
 
     def link(self, pid: str) -> None:
@@ -138,7 +143,7 @@ class Master:
 
     def state(self):
         """Returns the supported part of the real master's /state."""
-        agents, frameworks = [], {}
+        agents, frameworks, orphans = [], {}, []
         for name, info in self.registrations.copy().items():
             frameworks[name] = info | {"id": name, "name": name, "active": True, "tasks": [], "completed_tasks": []}
         for agent in self.agents.values():
@@ -146,12 +151,14 @@ class Master:
             agents.append(told | {"active": self.is_active(agent)})
         for told, key in (("tasks", "tasks"), ("ended", "completed_tasks")):
             for task in (task for agent in self.agents.values() for task in agent[told]):
-                name = task["framework_id"]
-                framework = {"id": name, "name": name, "active": False, "tasks": [], "completed_tasks": []}
-                frameworks.setdefault(name, framework)[key].append(task)
+                if task["framework_id"] in frameworks:
+                    frameworks[task["framework_id"]][key].append(task)
+                elif key == "tasks":
+                    orphans.append(task)
         state = {"version": VERSION, "build": "stand-in", "id": self.id, "pid": self.identity.pid, "slaves": agents}
         state |= {"hostname": self.identity.hostname, "cluster": self.flags["cluster"], "flags": self.flags.reported()}
         state |= {"activated_slaves": sum(agent["active"] for agent in agents), "frameworks": list(frameworks.values())}
+        state |= {"orphan_tasks": orphans}
         state |= {"leader": self.leader["pid"]} if self.leader else {}
         return state | ({"elected_time": self.elected_time} if self.leads() else {})
 
@@ -168,7 +175,6 @@ def work(flags):
         if not flags[name]:
             raise program.Mistake(f"Flag --{name} is required")
     session = zookeeper.Session(flags["zk"], flags.seconds("zk_session_timeout"))
-    os.makedirs(f"{flags['work_dir']}/replicated_log", exist_ok=True)  # a stopped master is a member by this folder
     master = Master(flags, program.Identity(flags, "master", 5050))
     server = web.Server(master.identity.address)
     server.authorize = master.authorize
@@ -180,6 +186,7 @@ def work(flags):
             # The replicas of the real master's log find each other below this znode (src/master/main.cpp).
             session.call("ensure_path", f"{session.path}/log_replicas")
 
+    master.registry.follow(lambda: None if master.leads() else master.leader)
     session.elect(session.path, master.published, see)
     return session
 

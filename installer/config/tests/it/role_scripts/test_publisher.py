@@ -177,7 +177,7 @@ class Publishing(unittest.TestCase):
         self.assertIn("no master is elected", self.after(0))
         self.assertEqual(self.get("/health")[0], 503)
         self.state["leader"] = "master@127.0.0.2:5050"
-        self.assertIn("127.0.0.2", self.after(29))
+        self.assertIn("127.0.0.2", self.after(28))
         self.assertEqual(self.get("/health")[0], 503)
         self.after(1)
         self.assertEqual(self.get("/health")[0], 200)
