@@ -9,6 +9,7 @@
 
 mod access;
 mod dispensable;
+mod in_place;
 mod resident;
 mod serving;
 #[cfg(test)]
@@ -25,7 +26,7 @@ use self::access::Access;
 use crate::event::Event;
 use crate::hosts::Hosts;
 use crate::places;
-use crate::procedure::{Drains, Procedure, ServiceOnHost, Stop};
+use crate::procedure::{Drains, Outage, Procedure, ServiceOnHost, Stop};
 use crate::undo::AGENT_UNIT;
 use crate::unfinished::{Change, Record};
 use crate::view::{Agent, App, Resources, Task, View, task_names};
@@ -35,25 +36,40 @@ use model::{HostName, UnitName};
 
 const LEAVE: &str = include_str!("leave.sh");
 
+/// The script for the step that starts a drained agent after Docker's restart.
+pub const RESUME: &str = include_str!("drain/resume.sh");
+
 /// The time allowed for the masters and Marathon to recover after a restart.
 const SETTLES: Duration = Duration::from_secs(60);
 
 const REMEDY: &str = "Free up resources on other agents and run the command again, or accept the loss of \
      this agent's tasks with `--no-drain`.";
 
-/// The drain before a restart or a removal. `lists` are the scripts that list the tasks that it would kill, and
-/// `returns` is whether the agent comes back with its volumes.
+/// Whether a drained agent leaves the cluster, which kills all its tasks and gives it a new ID.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Departure {
+    /// It does not come back with its volumes.
+    Permanent,
+    /// It comes back, and tasks with volumes wait for it.
+    Temporary,
+    /// Only Docker's tasks must die. The agent stays if another task is pinned to it or has a volume.
+    IfAllCanMove,
+    /// Only Docker's tasks must die, and the agent stays.
+    Never,
+}
+
+/// The drain before a restart or a removal. `lists` are the scripts that list the tasks that it would kill.
 pub fn move_tasks(
     service: &ServiceOnHost<'_>,
     lists: Vec<String>,
-    returns: bool,
+    departure: Departure,
 ) -> Option<Arc<dyn Procedure>> {
-    Some(Arc::new(Move::new(service, lists, returns)?))
+    Some(Arc::new(Move::new(service, lists, departure)?))
 }
 
 /// The drain before a reboot, which leaves the agent stopped.
 pub fn vacate(service: &ServiceOnHost<'_>) -> Option<Arc<dyn Procedure>> {
-    Some(Arc::new(Move { reboots: true, ..Move::new(service, Vec::new(), true)? }))
+    Some(Arc::new(Move { reboots: true, ..Move::new(service, Vec::new(), Departure::Temporary)? }))
 }
 
 /// The drain of one Mesos agent: the procedure that moves the agent's tasks to other agents.
@@ -67,13 +83,19 @@ struct Move {
     lists: Vec<String>,
     /// The script that prints the IDs of all tasks that run on this agent.
     tasks: String,
-    /// Whether the agent will rejoin the cluster after the drain, with its persistent volumes intact.
-    returns: bool,
+    departure: Departure,
     /// Whether the host is about to reboot. If so, the agent leaves the cluster even if it has no tasks. Tasks that
     /// cannot run on other agents then stay down until this agent is back.
     reboots: bool,
     within: Duration,
     access: Access,
+}
+
+/// The IDs of the tasks on an agent.
+struct Listed {
+    all: BTreeSet<String>,
+    /// Those that the restart would kill.
+    killed: BTreeSet<String>,
 }
 
 /// The tasks that run on an agent that is being drained, with their applications classified by whether the tasks can
@@ -93,6 +115,8 @@ struct Load {
     /// The applications with persistent volumes on this agent. Their tasks cannot move, and restart when the agent is
     /// back.
     resident: Vec<App>,
+    /// Whether the agent stays in the cluster. `tasks` then has only the tasks in Docker.
+    stays: bool,
 }
 
 impl Procedure for Move {
@@ -101,11 +125,15 @@ impl Procedure for Move {
     }
 
     fn run(&self, hosts: &mut dyn Hosts, drains: &Drains) -> Result<(), Stop> {
-        if !self.reboots && self.tasks_to_kill(hosts).is_ok_and(|tasks| tasks.is_empty()) {
+        if !self.reboots && self.list_tasks(hosts).is_ok_and(|listed| listed.killed.is_empty()) {
             return Ok(());
         }
-        let _turn = drains.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut load = self.prepare_drain(hosts)?;
+        let mut doomed = drains.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut load = self.prepare_drain(hosts, &doomed)?;
+        if load.stays {
+            doomed.extend(load.tasks);
+            return Ok(());
+        }
         if load.tasks.is_empty() && !self.reboots {
             return Ok(());
         }
@@ -119,27 +147,33 @@ impl Procedure for Move {
         self.access.view(hosts)
     }
 
-    fn dry_run(&self, hosts: &mut dyn Hosts, view: &View) -> Result<Vec<String>, Stop> {
-        let Ok(tasks) = self.tasks_to_kill(hosts) else { return Ok(Vec::new()) };
-        let load = self.load(tasks, view)?;
+    fn dry_run(&self, hosts: &mut dyn Hosts, view: &View) -> Result<Outage, Stop> {
+        let Ok(listed) = self.list_tasks(hosts) else { return Ok(Outage::default()) };
+        let load = self.load(listed, view)?;
         self.ensure_serving(&load, true)?;
-        Ok(load.resident_tasks())
+        Ok(load.outage())
     }
 
-    fn await_resident(&self, hosts: &mut dyn Hosts, tasks: &[String]) -> Result<(), Stop> {
-        resident::await_restart(&self.access, hosts, tasks.to_vec(), self.within)
+    fn await_return(&self, hosts: &mut dyn Hosts, outage: &Outage) -> Result<(), Stop> {
+        resident::await_restart(&self.access, hosts, outage.resident.clone(), self.within)?;
+        self.await_replacements(hosts, outage)
     }
 }
 
 impl Load {
-    fn resident_tasks(&self) -> Vec<String> {
+    fn outage(self) -> Outage {
+        if self.stays {
+            let running = self.apps.into_iter().map(|app| (app.id, app.tasks_running)).collect();
+            return Outage { replaced: self.tasks, running, ..Outage::default() };
+        }
         let tasks = self.resident.iter().flat_map(App::live_tasks);
-        tasks.filter(|task| self.tasks.contains(&task.id)).map(|task| task.id.clone()).collect()
+        let resident = tasks.filter(|task| self.tasks.contains(&task.id)).map(|task| task.id.clone());
+        Outage { resident: resident.collect(), ..Outage::default() }
     }
 }
 
 impl Move {
-    fn new(service: &ServiceOnHost<'_>, lists: Vec<String>, returns: bool) -> Option<Self> {
+    fn new(service: &ServiceOnHost<'_>, lists: Vec<String>, departure: Departure) -> Option<Self> {
         let ServiceOnHost { cluster, desired, unit } = service;
         let own = &unit.tasks.as_ref()?.listed_by;
         let health = unit.health.first()?;
@@ -151,7 +185,7 @@ impl Move {
             unit: unit.name.clone(),
             lists,
             tasks: desired.facts.iter().find(|fact| fact.name == *own)?.script.to_string(),
-            returns,
+            departure,
             reboots: false,
             within: cluster.rollout.drain_within.into(),
             access: Access::new(cluster, &desired.host, health),
@@ -160,18 +194,17 @@ impl Move {
 
     /// Determines which tasks the drain must move, and checks that other agents can take them. This runs before any
     /// task is killed.
-    fn survey(&self, hosts: &mut dyn Hosts) -> Result<Load, Stop> {
-        let tasks = self.tasks_to_kill(hosts)?;
-        if tasks.is_empty() {
+    fn survey(&self, hosts: &mut dyn Hosts, doomed: &BTreeSet<String>) -> Result<Load, Stop> {
+        let listed = self.list_tasks(hosts)?;
+        if listed.killed.is_empty() {
             return Ok(Load::default());
         }
-        self.load(tasks, &self.access.view(hosts)?)
+        let mut view = self.access.view(hosts)?;
+        in_place::discount(doomed, &mut view.apps);
+        self.load(listed, &view)
     }
 
-    /// Returns the IDs of the tasks that the drain must move. If restarting the agent would kill no task, no drain is
-    /// needed, and the set is empty. Otherwise, the set contains all of the agent's tasks, because a drain kills them
-    /// all.
-    fn tasks_to_kill(&self, hosts: &mut dyn Hosts) -> Result<BTreeSet<String>, Stop> {
+    fn list_tasks(&self, hosts: &mut dyn Hosts) -> Result<Listed, Stop> {
         let scripts: Vec<_> = self.lists.iter().chain([&self.tasks]).cloned().map(Question::Script).collect();
         let lists: Option<Vec<_>> =
             self.access.ask(hosts, &scripts, Duration::ZERO)?.iter().map(task_names).collect();
@@ -181,14 +214,14 @@ impl Move {
                 "Check the agent and Docker with `status`, and run the command again.",
             ));
         };
-        let ends_none = !lists.is_empty() && lists.iter().all(BTreeSet::is_empty);
-        Ok(if ends_none { BTreeSet::new() } else { tasks })
+        let killed = if lists.is_empty() { tasks.clone() } else { lists.into_iter().flatten().collect() };
+        Ok(Listed { all: tasks, killed })
     }
 
     /// Groups the agent's tasks by whether they can move to other agents, and checks that the other agents have enough
     /// free resources for the tasks that move.
-    fn load(&self, tasks: BTreeSet<String>, view: &View) -> Result<Load, Stop> {
-        if tasks.is_empty() {
+    fn load(&self, listed: Listed, view: &View) -> Result<Load, Stop> {
+        if listed.killed.is_empty() {
             return Ok(Load::default());
         }
         if let Some(app) = view.apps.iter().find(|app| app.is_drained) {
@@ -199,9 +232,13 @@ impl Move {
             ));
         }
         let agents = view.master.as_ref().map_or(&[][..], |master| &master.agents);
+        if self.stays(&listed, &view.apps, agents) {
+            return self.load_in_place(listed.killed, &view.apps, agents);
+        }
+        let (tasks, returns) = (listed.all, self.departure != Departure::Permanent);
         let is_here = |task: &Task| tasks.contains(&task.id);
         let apps = view.apps.iter().filter(|app| app.live_tasks().any(is_here)).cloned();
-        let (resident, apps): (Vec<App>, Vec<App>) = apps.partition(|app| self.returns && app.has_volumes());
+        let (resident, apps): (Vec<App>, Vec<App>) = apps.partition(|app| returns && app.has_volumes());
         resident.iter().try_for_each(resident::can_return)?;
         let pinned =
             apps.iter().filter_map(|app| Some((app.id.clone(), places::obstacle(app, is_here, agents)?)));
@@ -224,7 +261,14 @@ impl Move {
         if let Some((_, why)) = pinned.first().filter(|_| !self.reboots) {
             return Err(because(&beginning(why), REMEDY));
         }
-        Ok(Load { tasks, is_active: own.iter().any(|agent| agent.active), apps, pinned, resident })
+        Ok(Load {
+            tasks,
+            is_active: own.iter().any(|agent| agent.active),
+            apps,
+            pinned,
+            resident,
+            stays: false,
+        })
     }
 
     /// Whether `agent` is the agent being drained. It is enough that either the host name or the address matches,

@@ -57,13 +57,13 @@ pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -
     questions.extend(containers_question(host, desired));
     questions.extend(store::endpoints_question(cluster, host, desired));
     questions.extend(Shortages::questions(host, desired));
-    if cluster.has("marathon") { questions } else { Vec::new() }
+    if cluster.running("marathon").next().is_some() { questions } else { Vec::new() }
 }
 
 /// The query that lists the tasks that have a Docker container on this host. `None` if the host is not an agent.
 fn containers_question(host: &ClusterHost, desired: &DesiredHost) -> Option<Question> {
     let list = desired.facts.iter().find(|fact| fact.name.as_str() == "docker_tasks")?;
-    host.has("mesos-agent").then(|| Question::Script(list.script.to_string()))
+    host.runs("mesos-agent").then(|| Question::Script(list.script.to_string()))
 }
 
 /// If the failed check in `finding` may pass later without intervention, returns how long that can take after a change

@@ -50,7 +50,7 @@ pub use event::{Event, Output, Stream};
 pub use file::Definitions;
 pub use hosts::Hosts;
 pub use probe::probe_command;
-pub use procedure::{Drains, Procedure, ServiceOnHost, Stop};
+pub use procedure::{Drains, Outage, Procedure, ServiceOnHost, Stop};
 pub use samples::{Rendered, Samples};
 pub use undo::{Undo, Undone};
 pub use update::Update;

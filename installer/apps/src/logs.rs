@@ -13,7 +13,7 @@ use super::event::Stream;
 use super::view::{App, STATE, app_of, is_plain, master_question, read};
 use config::desired::DesiredHost;
 use config::resolve::ClusterHost;
-use config::shell::joined;
+use config::shell::{joined, with_functions};
 use facts::{Answer, Question};
 
 /// The maximum number of bytes read from one file at a time.
@@ -150,11 +150,10 @@ impl Reader {
     /// lines, and later queries read only new output.
     pub fn question(&self, lines: u32, with_mesos: bool) -> Question {
         let numbers = [self.run.later, lines as usize, MOST_BYTES].map(|number| number.to_string());
-        let arguments = ["/etc/mesos-slave/work_dir", &self.run.task, self.stream.name(), &self.position];
+        let arguments = [self.run.task.as_str(), self.stream.name(), &self.position];
+        let script = with_functions(&joined([include_str!("logs.sh")]));
         let filter = if with_mesos { "" } else { include_str!("mesos_lines.sed") };
-        Question::Script(
-            Command::bash(&joined([include_str!("logs.sh")]), arguments).args(numbers).arg(filter).to_shell(),
-        )
+        Question::Script(Command::bash(&script, arguments).args(numbers).arg(filter).to_shell())
     }
 
     /// Processes the agent's response to [`Reader::question`], and returns the new complete lines. If `is_last` is set,

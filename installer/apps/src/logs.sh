@@ -1,20 +1,19 @@
 # shellcheck shell=bash
 # Prints the end of a task's stdout or stderr, or what was added since an earlier call. The first line is `all` or `gap`, and the
 # position for the next call: the run, the file's inode and its size. Prints nothing if the agent has no such sandbox.
-#   $1  the file with the path of the agent's work directory
-#   $2  the task
-#   $3  the output file's name
-#   $4  the last position, or empty
-#   $5  the number of later runs of the task
-#   $6  the number of lines to print without a position
-#   $7  the size limit in bytes
-#   $8  a sed script that filters the lines
-read -r work <"$1"
-task=$2 name=$3 later=$5 lines=$6 most=$7 filter=$8
+#   $1  the task
+#   $2  the output file's name
+#   $3  the last position, or empty
+#   $4  the number of later runs of the task
+#   $5  the number of lines to print without a position
+#   $6  the size limit in bytes
+#   $7  a sed script that filters the lines
+find_agent_work_dir
+task=$1 name=$2 later=$4 lines=$5 most=$6 filter=$7
 # shellcheck disable=SC2086 # its three fields
-set -- $4
+set -- $3
 run=${1-} inode=${2-} offset=${3-0}
-cd "$work/slaves" 2>/dev/null || exit 0
+cd "${work-}/slaves" 2>/dev/null || exit 0
 shopt -s nullglob
 
 # The newest first. Mesos links `latest` to the newest run, whose predecessor can have written after it.

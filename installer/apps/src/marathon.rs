@@ -82,7 +82,7 @@ impl Marathon {
             let port = host.port("marathon_port").unwrap_or(8080);
             (host.name.clone(), HttpRequest::get(host.interface(), port, "/"))
         };
-        Self { instances: hosts.into_iter().filter(|host| host.has("marathon")).map(instance).collect() }
+        Self { instances: hosts.into_iter().filter(|host| host.runs("marathon")).map(instance).collect() }
     }
 
     pub(crate) fn hosts(&self) -> impl Iterator<Item = &HostName> {

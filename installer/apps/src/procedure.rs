@@ -1,5 +1,6 @@
 //! Operations whose steps depend on the responses of services.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
 use crate::hosts::Hosts;
@@ -36,18 +37,28 @@ pub trait Procedure: Send + Sync {
     /// The services do not respond.
     fn view(&self, hosts: &mut dyn Hosts) -> Result<View, Stop>;
 
-    /// Checks whether the procedure could start, without changing anything. Returns the tasks that cannot move and
-    /// would stay down until the host is back.
+    /// Checks whether the procedure could start, without changing anything.
     ///
     /// # Errors
     /// The procedure would refuse to start if the applications were in the state `view`.
-    fn dry_run(&self, hosts: &mut dyn Hosts, view: &View) -> Result<Vec<String>, Stop>;
+    fn dry_run(&self, hosts: &mut dyn Hosts, view: &View) -> Result<Outage, Stop>;
 
     /// Once the host is back, waits until the tasks from [`Procedure::dry_run`] run again.
     ///
     /// # Errors
     /// They do not restart in time.
-    fn await_resident(&self, hosts: &mut dyn Hosts, tasks: &[String]) -> Result<(), Stop>;
+    fn await_return(&self, hosts: &mut dyn Hosts, outage: &Outage) -> Result<(), Stop>;
+}
+
+/// The tasks that a procedure does not move, and that may be down until its host is back.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Outage {
+    /// The tasks that wait for their persistent volumes.
+    pub resident: Vec<String>,
+    /// The tasks that die with Docker while their agent stays in the cluster.
+    pub replaced: BTreeSet<String>,
+    /// The number of running tasks that each application in `replaced` had.
+    pub(crate) running: BTreeMap<String, u64>,
 }
 
 /// Why a procedure was not completed.
@@ -62,5 +73,7 @@ pub enum Stop {
 
 /// A lock that makes the drains of a run execute one at a time. Two concurrent drains could both count on the same free
 /// capacity. Each could also rely on a task that the other drain is about to kill.
+///
+/// It holds the tasks that earlier drains have left to die with Docker, which Marathon may still list as running.
 #[derive(Debug, Default)]
-pub struct Drains(pub(crate) Mutex<()>);
+pub struct Drains(pub(crate) Mutex<BTreeSet<String>>);

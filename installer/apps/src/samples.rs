@@ -89,7 +89,7 @@ pub(super) fn domain(cluster: &Cluster) -> String {
 }
 
 fn agents(cluster: &Cluster) -> BTreeMap<ContainerizerName, String> {
-    let all: Vec<&ClusterHost> = cluster.with_role("mesos-agent").collect();
+    let all: Vec<&ClusterHost> = cluster.running("mesos-agent").collect();
     let of = |name: &ContainerizerName| {
         let having = all.iter().filter(|host| host.containerizers.contains(name));
         let names: Vec<String> = having.map(|host| host.agent_name.replace('.', "\\.")).collect();

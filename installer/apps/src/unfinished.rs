@@ -86,7 +86,7 @@ pub struct Leftovers {
 /// Only Marathon hosts are trusted. Otherwise, an agent could forge a record, and so have applications changed without
 /// knowing Marathon's password.
 pub fn is_trusted(host: &ClusterHost) -> bool {
-    host.has("marathon")
+    host.runs("marathon")
 }
 
 /// Builds the query that lists all records of temporary changes that are stored on a host.

@@ -67,7 +67,7 @@ impl View {
     /// Returns the queries to run on `host` to build the snapshot. Empty unless the host runs Marathon or a Mesos
     /// master.
     pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -> Vec<Question> {
-        let clock = host.has("marathon").then(|| Question::Script(CLOCK.to_owned()));
+        let clock = host.runs("marathon").then(|| Question::Script(CLOCK.to_owned()));
         let agents = master_question(host, desired, AGENTS).filter(|_| marathon_role(cluster).is_some());
         let records = unfinished::is_trusted(host).then(unfinished::list);
         let recoveries = recoveries_question(cluster, host);
@@ -95,7 +95,7 @@ impl View {
         let master = Master::elected(of_masters(STATE)).ok();
         // A host that is no longer an agent will not offer its volumes again.
         let has_left = |host: &&ClusterHost| {
-            !host.has("mesos-agent") && master.as_ref().is_some_and(|it| !it.is_active(&host.agent_name))
+            !host.runs("mesos-agent") && master.as_ref().is_some_and(|it| !it.is_active(&host.agent_name))
         };
         let retired = proof
             .cluster
@@ -142,7 +142,7 @@ impl View {
 /// The Mesos role in which Marathon reserves resources. Without such a role, Marathon cannot create persistent volumes.
 pub fn marathon_role(cluster: &Cluster) -> Option<&str> {
     let places = [("marathon_options", "mesos_role"), ("marathon_environment", "MARATHON_MESOS_ROLE")];
-    cluster.with_role("marathon").find_map(|host| {
+    cluster.running("marathon").find_map(|host| {
         places
             .iter()
             .find_map(|(var, key)| host.vars.get(*var)?[key].as_str().filter(|role| !role.is_empty()))
@@ -161,18 +161,18 @@ pub(super) fn volumes_on_agents(answer: Value) -> Vec<(String, BTreeSet<String>)
 
 /// The query for all applications with their tasks, if the host runs Marathon.
 pub fn apps_question(host: &ClusterHost) -> Option<Question> {
-    let port = host.port("marathon_port").filter(|_| host.has("marathon"))?;
+    let port = host.port("marathon_port").filter(|_| host.runs("marathon"))?;
     Some(Question::Http(HttpRequest::get(host.interface(), port, APPS)))
 }
 
 pub(super) fn master_question(host: &ClusterHost, desired: &DesiredHost, path: &str) -> Option<Question> {
-    let port = host.port("mesos_master_port").filter(|_| host.has("mesos-master"))?;
+    let port = host.port("mesos_master_port").filter(|_| host.runs("mesos-master"))?;
     let probe = Probe::Http { path: path.to_owned(), contains: None };
     Some(Question::of_health(&desired.secured(HealthCheck { address: host.interface(), port, probe })))
 }
 
 fn recoveries_question(cluster: &Cluster, host: &ClusterHost) -> Option<Question> {
-    let is_possible = host.has("marathon") && marathon_role(cluster).is_some();
+    let is_possible = host.runs("marathon") && marathon_role(cluster).is_some();
     is_possible.then(|| Question::Script(format!("cd {} 2>/dev/null && ls", RECOVERIES.directory())))
 }
 

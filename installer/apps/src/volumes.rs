@@ -232,8 +232,11 @@ impl Threat {
     /// Builds three queries for an agent: for its persistent volumes, for its tasks, and for the time at which it got
     /// its agent ID. These queries work even while the masters are down.
     pub fn questions(desired: &DesiredHost) -> Vec<Question> {
-        let tasks = desired.facts.iter().filter(|fact| fact.name.as_str() == "mesos_agent_tasks");
-        let scripts = [LIST.to_owned()].into_iter().chain(tasks.map(|fact| fact.script.to_string()));
+        let listed_by = desired.unit_with_tasks().and_then(|unit| Some(&unit.tasks.as_ref()?.listed_by));
+        let tasks = desired.facts.iter().filter(|fact| Some(&fact.name) == listed_by);
+        let scripts = [config::shell::with_functions(LIST)]
+            .into_iter()
+            .chain(tasks.map(|fact| fact.script.to_string()));
         scripts.chain([ID_SINCE.to_owned()]).map(Question::Script).collect()
     }
 

@@ -1,7 +1,7 @@
-# shellcheck shell=sh
+# shellcheck shell=bash
 # Prints the count and the IDs of Marathon's persistent volumes on this agent, from the agent's checkpoint of reserved resources
 # (src/slave/paths.cpp of 0.28.2). An ID consists of the application, the path in the container and a UUID.
-read -r work 2>/dev/null </etc/mesos-slave/work_dir
+find_agent_work_dir
 reserved=${work:-/var/lib/mesos}/meta/resources/resources.info
 [ -e "$reserved" ] || { echo 0 && exit; }
 [ -r "$reserved" ] || exit

@@ -140,7 +140,7 @@ fn missing_networks(session: &mut Session<'_>, apps: &[AppDefinition]) -> BTreeM
     let with_tasks = || apps.iter().filter(|app| app.json()["instances"].as_f64() != Some(0.0));
     let mut missing: BTreeSet<&str> = with_tasks().flat_map(|app| networks(app.json())).collect();
     let mut queried = Vec::new();
-    for host in session.cluster.with_role("mesos-agent").filter(|host| host.has("docker")).take(MOST) {
+    for host in session.cluster.running("mesos-agent").filter(|host| host.has("docker")).take(MOST) {
         if missing.is_empty() {
             break;
         }

@@ -75,7 +75,7 @@ impl<'a> Session<'a> {
 
     /// Marks the tasks in `view` whose agents are unreachable.
     pub fn probe_agents(&mut self, view: &mut View) {
-        let masters = self.reachable.iter().filter(|(host, _)| host.has("mesos-master"));
+        let masters = self.reachable.iter().filter(|(host, _)| host.runs("mesos-master"));
         let masters = Vec::from_iter(masters.map(|(host, _)| host.name.clone()));
         view.probe_agents(self.hosts, &masters, |_| true);
     }
@@ -121,7 +121,7 @@ impl<'a> Session<'a> {
 
     /// Runs a query of the store on each reachable host with Marathon.
     pub(super) fn with_records(&mut self, question: &Question) -> Vec<Result<String, Explanation>> {
-        let holders = self.reachable.iter().filter(|(host, _)| host.has("marathon"));
+        let holders = self.reachable.iter().filter(|(host, _)| host.runs("marathon"));
         holders.map(|(host, _)| records::execute(self.hosts, &host.name, question.clone())).collect()
     }
 

@@ -42,7 +42,7 @@ impl Access {
             }
             _ => Probe::Http { path, contains: None },
         };
-        let masters = cluster.with_role("mesos-master");
+        let masters = cluster.running("mesos-master");
         let masters = masters.filter_map(|host| Some((host.address, host.port("mesos_master_port")?)));
         let masters: Vec<(IpAddr, u16)> = masters.collect();
         // Also query the master port on the agent's own host, even if the inventory has no master there. This run may

@@ -38,11 +38,15 @@ const DOWNTIME_HELP: &str = "Check the application with `apps list` and run the 
 impl Move {
     /// Waits until the agent can leave the cluster without taking down an application that has several instances. If
     /// necessary, moves some tasks to other agents to get there. Returns the tasks that the agent has at that point.
-    pub(super) fn prepare_drain(&self, hosts: &mut dyn Hosts) -> Result<Load, Stop> {
+    pub(super) fn prepare_drain(
+        &self,
+        hosts: &mut dyn Hosts,
+        doomed: &BTreeSet<String>,
+    ) -> Result<Load, Stop> {
         let begun = hosts.elapsed();
         let mut split_before = BTreeSet::new();
         loop {
-            let load = self.survey_with_retries(hosts)?;
+            let load = self.survey_with_retries(hosts, doomed)?;
             let is_early = hosts.elapsed() < begun + SETTLES.min(self.within);
             self.ensure_serving(&load, is_early)?;
             let gathered = load.needing(Need::Split, is_early);
@@ -67,10 +71,10 @@ impl Move {
 
     /// Calls `survey` to examine the agent's tasks, and retries for a while if it fails, because the masters or
     /// Marathon may be electing a leader.
-    fn survey_with_retries(&self, hosts: &mut dyn Hosts) -> Result<Load, Stop> {
+    fn survey_with_retries(&self, hosts: &mut dyn Hosts, doomed: &BTreeSet<String>) -> Result<Load, Stop> {
         let until = hosts.elapsed() + SETTLES.min(self.within);
         loop {
-            match self.survey(hosts) {
+            match self.survey(hosts, doomed) {
                 Err(Stop::Because(why)) if hosts.elapsed() < until => {
                     hosts.report(Event::Waits {
                         what: "the agent to be ready for draining",

@@ -1,5 +1,6 @@
 //! Drains of the agent `a` in a cluster in memory.
 
+mod in_place;
 mod killed;
 
 use std::collections::BTreeMap;
@@ -22,6 +23,8 @@ struct Cluster {
     agents: Vec<Value>,
     /// The application at first, and after each change.
     app: Vec<Value>,
+    /// Further applications, which never change.
+    others: Vec<Value>,
     /// The number of changes after which the operator interrupts the run.
     interrupted_after: usize,
     /// The time until which Marathon rejects changes that are not forced.
@@ -40,6 +43,7 @@ impl Cluster {
         Self {
             agents: agents.to_vec(),
             app: app.to_vec(),
+            others: Vec::new(),
             interrupted_after: usize::MAX,
             locked_until: Duration::ZERO,
             done: Vec::new(),
@@ -76,9 +80,10 @@ impl Cluster {
         let version =
             path.strip_prefix("/v2/apps/web/versions/").map(|number| number.parse::<usize>().unwrap());
         let versions = (0..self.history.len()).rev().map(|number| format!("{number:02}"));
+        let apps = [vec![self.now()], self.others.clone()].concat();
         http(&match version {
             Some(version) => json!({"instances": self.history[version]}),
-            None => json!({"apps": [self.now()], "app": self.now(), "versions": Vec::from_iter(versions)}),
+            None => json!({"apps": apps, "app": self.now(), "versions": Vec::from_iter(versions)}),
         })
     }
 
@@ -155,7 +160,7 @@ fn procedure(tasks: &str, ended: &str) -> Move {
         unit: "mesos-slave.service".parse().unwrap(),
         lists: vec![ended.to_owned()],
         tasks: tasks.to_owned(),
-        returns: true,
+        departure: Departure::Temporary,
         reboots: false,
         within: Duration::from_secs(60),
         access: Access { agent: "a".parse().unwrap(), masters, undo: Undo::new(&SITE.0) },
@@ -285,7 +290,8 @@ fn tasks_with_volumes_end_before_their_agent_leaves_and_need_no_other_place() {
 #[test]
 fn the_wait_for_suspended_tasks_lists_those_that_do_not_restart() {
     let wait = |app| {
-        procedure("", "").await_resident(&mut Cluster::new(&[], &[app]), &["web.1".into(), "web.3".into()])
+        let outage = Outage { resident: vec!["web.1".into(), "web.3".into()], ..Outage::default() };
+        procedure("", "").await_return(&mut Cluster::new(&[], &[app]), &outage)
     };
     let [running, suspended] = resident();
     assert_eq!(wait(running), Ok(()));

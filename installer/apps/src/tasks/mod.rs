@@ -60,7 +60,7 @@ impl Setup<'_> {
     fn agents(&self, kind: Kind) -> impl Iterator<Item = &HostName> {
         let hosts = self.hosts.iter().filter_map(|name| self.cluster.host(name.as_str()));
         hosts
-            .filter(move |host| host.has("mesos-agent") && host.containerizers.contains(containerizer(kind)))
+            .filter(move |host| host.runs("mesos-agent") && host.containerizers.contains(containerizer(kind)))
             .map(|host| &host.name)
     }
 }

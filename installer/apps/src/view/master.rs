@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::app::App;
 use super::read;
+use config::resolve::ClusterHost;
 use facts::Answer;
 use model::diagnostic::parse_duration;
 
@@ -142,8 +143,20 @@ impl Master {
     }
 
     /// Whether the agent on a host is registered and connected.
-    pub(crate) fn is_active(&self, host: &str) -> bool {
+    pub fn is_active(&self, host: &str) -> bool {
         self.agents.iter().any(|agent| agent.active && agent.hostname == host)
+    }
+
+    /// Adds the agent that the inventory gives a host, with room for any task.
+    pub fn assume_agent(&mut self, host: &ClusterHost) {
+        let attributes = host.attributes.iter().map(|(name, value)| (name.clone(), value.as_str().into()));
+        self.agents.push(Agent {
+            hostname: host.agent_name.clone(),
+            active: true,
+            attributes: attributes.collect(),
+            resources: Resources { cpus: f64::INFINITY, mem: f64::INFINITY, disk: f64::INFINITY },
+            ..Agent::default()
+        });
     }
 
     /// The number of agents that the master considers active, and that can therefore accept tasks.

@@ -18,12 +18,14 @@ impl Cluster {
 pub(super) fn assign(cluster: &mut Cluster, diagnostics: &mut Diagnostics) {
     // A former agent can still be registered, so other hosts get their names too, unless an agent has taken them.
     let mut order = Vec::from_iter(0..cluster.hosts.len());
-    order.sort_by_cached_key(|index| !cluster.hosts[*index].has(ROLE));
+    order.sort_by_cached_key(|index| !cluster.hosts[*index].runs(ROLE));
     for index in order {
         let host = &cluster.hosts[index];
         let Some(name) = other_name(host) else { continue };
         match cluster.agent(&name) {
-            Some(other) => diagnostics.extend(host.has(ROLE).then(|| ambiguous(cluster, host, &name, other))),
+            Some(other) => {
+                diagnostics.extend(host.runs(ROLE).then(|| ambiguous(cluster, host, &name, other)))
+            }
             None => {
                 cluster.agent_names.insert(name.clone(), host.name.clone());
                 cluster.hosts[index].agent_name = name;

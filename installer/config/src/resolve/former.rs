@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Cluster, ClusterHost};
 use crate::receipt::Receipt;
-use crate::roles::{Role, RoleUnit, applies};
+use crate::roles::{Role, RoleUnit, applies, is_site_role, service_of};
 use model::{HostName, RoleName};
 
 /// For each host from which a unit was removed: the roles that the host had at its last run.
@@ -21,8 +21,8 @@ impl Cluster {
 
 impl ClusterHost {
     /// Whether the inventory assigns this unit of `role` to the host.
-    pub(crate) fn runs(&self, role: &Role, unit: &RoleUnit) -> bool {
-        self.has(role.name.as_str()) && applies(unit.containerizer.as_ref(), &self.containerizers)
+    pub(crate) fn has_unit(&self, role: &Role, unit: &RoleUnit) -> bool {
+        self.runs(service_of(&role.name)) && applies(unit.containerizer.as_ref(), &self.containerizers)
     }
 
     /// The roles that the host had at its last run, according to its `receipt`. Unknown roles are omitted.
@@ -34,7 +34,10 @@ impl ClusterHost {
         let had = |unit: &&RoleUnit| {
             (!unit.quorum || unit.cleanup.is_some()) && receipt.units.contains(&unit.name.value)
         };
-        let has_lost = |role: &Role| role.units.iter().filter(had).any(|unit| !self.runs(role, unit));
+        // A site role has the same unit as the role that it stands for, and the tool never removes it.
+        let has_lost = |role: &Role| {
+            !is_site_role(&role.name) && role.units.iter().filter(had).any(|unit| !self.has_unit(role, unit))
+        };
         // A role with a removed unit counts as a former role even if the receipt does not list the role. This case
         // arises after an interrupted run, whose receipt lists the new units but still has the old roles.
         let former = cluster.roles.iter().filter(|role| receipt.roles.contains(&role.name) || has_lost(role));

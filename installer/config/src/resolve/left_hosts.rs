@@ -9,7 +9,7 @@ const DEFAULT_AGENT_PORT: u16 = 5051;
 impl Cluster {
     /// The ports on which a former agent may listen: those of the current agents, and Mesos' default.
     pub fn agent_ports(&self) -> BTreeSet<u16> {
-        let ports = self.with_role("mesos-agent").filter_map(|host| host.port("mesos_agent_port"));
+        let ports = self.running("mesos-agent").filter_map(|host| host.port("mesos_agent_port"));
         ports.chain([DEFAULT_AGENT_PORT]).collect()
     }
 

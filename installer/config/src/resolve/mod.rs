@@ -54,7 +54,7 @@ use crate::inventory::{
 };
 use crate::owners::Shared;
 use crate::receipt::Origin;
-use crate::roles::{Catalogue, PathRef, Role, RolePort, VarKind};
+use crate::roles::{Catalogue, PathRef, Role, RolePort, VarKind, service_of};
 use ::policy::Declared;
 use data::release::Packages;
 use model::diagnostic::{Diagnostics, Kind, Place, Spanned, Value};
@@ -326,6 +326,11 @@ impl ClusterHost {
         self.roles.iter().any(|has| has.as_str() == role)
     }
 
+    /// Whether the host runs the role's service, be it managed by the tool or by the site.
+    pub fn runs(&self, role: &str) -> bool {
+        self.roles.iter().any(|has| has.as_str() == role || service_of(has) == role)
+    }
+
     /// Whether both hosts have the same roles and variables.
     pub(crate) fn is_like(&self, other: &Self) -> bool {
         self.vars == other.vars
@@ -376,6 +381,11 @@ impl Cluster {
     /// The hosts with the role, in the order of the inventory.
     pub fn with_role(&self, role: &str) -> impl Iterator<Item = &ClusterHost> {
         self.hosts.iter().filter(move |host| host.has(role))
+    }
+
+    /// The hosts that [run](ClusterHost::runs) the role's service, in the order of the inventory.
+    pub fn running(&self, role: &str) -> impl Iterator<Item = &ClusterHost> {
+        self.hosts.iter().filter(move |host| host.runs(role))
     }
 
     /// Whether any host has the role.

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use serde_json::{Map, Value as Json};
 
 use crate::inventory::{Host, Inventory, InventoryFile, Pattern, Vars, only_for_hosts};
-use crate::roles::{Catalogue, Role, Scope, Variable};
+use crate::roles::{Catalogue, Role, Scope, Variable, service_of};
 use model::diagnostic::{
     Diagnostic, Diagnostics, Entry, Kind, Spanned, Table, Value, belongs_to, suggestion,
 };
@@ -404,8 +404,9 @@ impl Check<'_> {
         if host.roles.is_empty() && self.inventory.incomplete {
             return true;
         }
+        let is_it = |name: &RoleName| name == role || service_of(name) == role.as_str();
         let has = |asked: &RoleName| {
-            self.roles.with_included(asked, &host.containerizers).iter().any(|brought| brought.name == *role)
+            self.roles.with_included(asked, &host.containerizers).iter().any(|brought| is_it(&brought.name))
         };
         host.roles.iter().any(|asked| has(&asked.value) || self.roles.get(asked.as_str()).is_none())
     }

@@ -133,8 +133,9 @@ impl Catalogue {
     /// and the roles whose files its units read.
     pub fn visible<'a>(&'a self, role: &'a Role) -> impl Iterator<Item = &'a Role> {
         let read = role.units.iter().flat_map(|unit| &unit.reads_roles).map(|name| &name.value);
-        let names: BTreeSet<&RoleName> = role.near.iter().chain(read).chain([&role.name]).collect();
-        names.into_iter().filter_map(|name| self.get(name.as_str()))
+        let names = role.near.iter().chain(read).chain([&role.name]);
+        let names: BTreeSet<&str> = names.flat_map(|name| [name.as_str(), super::service_of(name)]).collect();
+        names.into_iter().filter_map(|name| self.get(name))
     }
 
     /// The containerizers that an inventory can select.

@@ -20,6 +20,8 @@ pub const HOLD: &str = include_str!("hold.sh");
 /// The shell function `listens ADDRESS PORT PATH`. It tests whether every process that listens on the port belongs to
 /// root or to the owner of `PATH`. This distinguishes the real service from another user's process on that port.
 pub const LISTENS: &str = include_str!("listens.sh");
+/// Shell functions that read the flags of a running Mesos process.
+const MESOS_FLAGS: &str = include_str!("mesos_flags.sh");
 /// `has_digest DIGEST FILE`: whether a file has the given digest.
 const HAS_DIGEST: &str = include_str!("has_digest.sh");
 /// The shell function `written_before PATTERN`. It searches the files that earlier runs of the tool wrote on the host,

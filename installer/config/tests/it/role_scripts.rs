@@ -18,6 +18,7 @@ mod programs;
 mod proxies;
 mod reservations;
 mod resolvers;
+mod site_agent;
 mod state_copy;
 mod watchdog;
 

@@ -15,7 +15,7 @@ use data::Data;
 use crate::operator::Operator;
 
 /// The files in `sent_scripts/`. Together, they must make every script appear on some host.
-const INVENTORIES: [&str; 3] = ["plain.toml", "full.toml", "external.toml"];
+const INVENTORIES: [&str; 4] = ["plain.toml", "full.toml", "external.toml", "site.toml"];
 
 /// Some scripts run only while members join, move or leave.
 fn change_members(cluster: &mut Cluster) {

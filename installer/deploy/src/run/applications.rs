@@ -9,14 +9,14 @@ use crate::event::{Event, Outcome};
 use crate::execute::Wait;
 use crate::host::Connections;
 use apps::health;
-use apps::view::{View, marathon_role};
+use apps::view::{Master, View, marathon_role};
 use apps::volumes::{self, Owners, Threat};
-use apps::{Procedure, Stop};
+use apps::{Outage, Procedure, Stop};
 use facts::Question;
 use facts::finding::{Finding, Level};
 use model::HostName;
 use model::diagnostic::{Explain as _, few};
-use planner::plan::{Action, Drain, HostPlan};
+use planner::plan::{Action, Drain, HostPlan, changes_agent};
 
 /// The pause between polls of the applications' state.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -75,26 +75,29 @@ impl Run<'_> {
     /// Reports the applications on agents that neither the run nor the masters can reach.
     fn unreachable_agents(&mut self) -> Result<Vec<Finding>, RunError> {
         let away =
-            self.hosts.iter().filter(|host| host.connection.is_err() && host.resolved.has("mesos-agent"));
+            self.hosts.iter().filter(|host| host.connection.is_err() && host.resolved.runs("mesos-agent"));
         let away = BTreeSet::from_iter(away.map(|host| host.resolved.agent_name.clone()));
         if away.is_empty() {
             return Ok(Vec::new());
         }
         let Some(mut view) = self.view()? else { return Ok(Vec::new()) };
         let cluster = self.options.cluster;
-        let masters = Vec::from_iter(cluster.with_role("mesos-master").map(|host| host.name.clone()));
+        let masters = Vec::from_iter(cluster.running("mesos-master").map(|host| host.name.clone()));
         view.probe_agents(&mut self.connections(Vec::new(), &mut |_| {}), &masters, |agent| {
             away.contains(agent)
         });
         Ok(health::unreachable_agents(cluster, &view))
     }
 
-    /// Whether Marathon has a role, which volumes need: in the inventory, or still on a host.
+    /// Whether Marathon has a role, which volumes need: in the inventory, or still on a host. The site's own
+    /// Marathon may have one without either.
     fn may_have_volumes(&self) -> bool {
-        let marathons = self.hosts.iter().filter(|host| host.resolved.has("marathon"));
+        let marathons = self.hosts.iter().filter(|host| host.resolved.runs("marathon"));
         let mut files =
             marathons.filter_map(|host| host.facts()?.receipt.as_ref()).flat_map(|it| it.files.keys());
-        marathon_role(self.options.cluster).is_some() || files.any(|path| path.as_str() == ROLE_FILE)
+        marathon_role(self.options.cluster).is_some()
+            || self.options.cluster.has("site-marathon")
+            || files.any(|path| path.as_str() == ROLE_FILE)
     }
 
     /// The applications that have volumes on each agent. `None` if the cluster cannot have volumes, or Marathon does
@@ -136,7 +139,7 @@ impl Run<'_> {
 
     /// Predicts which of the planned agent drains would fail their preconditions, for example because other agents have
     /// no room for the tasks. Reports nothing if the applications' state cannot be queried, because the run may repair
-    /// the masters or Marathon before it drains an agent.
+    /// the masters or Marathon before it drains an agent. It cannot repair those that the site manages.
     pub(super) fn refused_drains(&mut self) -> Result<Vec<Finding>, RunError> {
         // An interrupted run has left temporary changes that are not undone yet, so a prediction would be unreliable.
         if !self.interrupted.is_empty() {
@@ -147,8 +150,18 @@ impl Run<'_> {
         let begun = Instant::now();
         let mut polls = 0;
         loop {
-            let Some(view) = self.query_view(polls > 0) else { return Ok(Vec::new()) };
             polls += 1;
+            let view = match self.query_view(polls > 1) {
+                Some(Ok(view)) => view,
+                Some(Err(Stop::Because(why))) if self.options.cluster.has("site-mesos-master") => {
+                    let help = "Check the site's masters and Marathon, and their ports in the inventory. Or \
+                         accept the loss of tasks with `--no-drain`.";
+                    return Ok(vec![
+                        Finding::new("drain", None, Level::Failed, why.message).with_remedy(help),
+                    ]);
+                }
+                _ => return Ok(Vec::new()),
+            };
             let findings = self.dry_run_drains(&view)?;
             let lacks_agents = view.master.is_some_and(|master| master.active_agents() < agents);
             let may_pass = polls < MAX_POLLS || lacks_agents && begun.elapsed() < REGISTRATION;
@@ -160,40 +173,43 @@ impl Run<'_> {
 
     fn dry_run_drains(&mut self, view: &View) -> Result<Vec<Finding>, RunError> {
         let (connect, cancel) = (self.options.connect, self.options.cancel);
-        let renewed = self.hosts.iter().filter(|host| host.renews_agent());
-        let renewed: Vec<_> = renewed.map(|host| host.name().clone()).collect();
+        let best_case = self.with_new_agents(view);
         let findings = self.on_all(|host| {
-            let (procedure, connection) = host.drain()?;
-            let predicted = procedure.dry_run(
-                &mut Connections::new(Some(connect), cancel).lend(procedure.host(), Ok(connection)),
-                view,
-            );
+            let predicted = {
+                let (procedure, connection) = host.drain()?;
+                let mut hosts =
+                    Connections::new(Some(connect), cancel).lend(procedure.host(), Ok(connection));
+                let predicted = procedure.dry_run(&mut hosts, view);
+                predicted.map_err(|stop| (stop, procedure.dry_run(&mut hosts, &best_case).is_err()))
+            };
             match predicted {
-                Ok(resident) => host.resident = resident,
-                Err(Stop::Host(_) | Stop::Interrupted) => {}
-                Err(Stop::Because(why)) => {
-                    // If the run also starts or restarts another agent, report only a warning instead of a failure.
-                    // That agent may provide the missing capacity before this host is drained.
-                    let is_sure = renewed.iter().all(|other| other == host.name());
+                Ok(outage) => host.outage = outage,
+                Err((Stop::Host(_) | Stop::Interrupted, _)) => {}
+                Err((Stop::Because(why), is_sure)) => {
                     let level = if is_sure { Level::Failed } else { Level::Warned };
                     return Some(Finding::explained("drain", Some(host.name()), level, why));
                 }
             }
-            let seen = format!(
-                "these tasks cannot move, and are down until the agent with their volumes is back: {}",
-                few(&host.resident)
-            );
-            (!host.resident.is_empty())
-                .then(|| Finding::new("outage", Some(host.name()), Level::Warned, seen))
+            host.outage_warning()
         })?;
         Ok(findings.into_iter().flatten().collect())
     }
 
-    /// Waits until the tasks with persistent volumes on drained hosts are running again. A host is marked as failed if
+    /// Adds the agents that the run starts or changes, which may provide missing capacity before a drain is due.
+    fn with_new_agents(&self, view: &View) -> View {
+        let mut view = view.clone();
+        if let Some(master) = &mut view.master {
+            let renewed: Vec<_> = self.hosts.iter().filter(|host| host.renews_agent(master)).collect();
+            renewed.into_iter().for_each(|host| master.assume_agent(host.resolved));
+        }
+        view
+    }
+
+    /// Waits until the tasks that drains have not moved are running again. A host is marked as failed if
     /// its tasks do not restart in time.
-    pub(super) fn await_resident_tasks(&mut self) -> Result<(), RunError> {
+    pub(super) fn await_drained_tasks(&mut self) -> Result<(), RunError> {
         let waits =
-            self.hosts.iter_mut().filter_map(|host| Some((host.take_resident_wait(&self.options)?, host)));
+            self.hosts.iter_mut().filter_map(|host| Some((host.take_outage_wait(&self.options)?, host)));
         let waits: BTreeMap<_, _> = waits.map(|(wait, host)| (host.name().clone(), wait)).collect();
         if waits.is_empty() {
             return Ok(());
@@ -210,16 +226,17 @@ impl Run<'_> {
 
     /// Queries the state of the cluster's applications. The queries run on the first host that is to be drained and has
     /// not failed.
-    fn query_view(&mut self, pauses: bool) -> Option<View> {
+    fn query_view(&mut self, pauses: bool) -> Option<Result<View, Stop>> {
         let (connect, cancel) = (self.options.connect, self.options.cancel);
         let is_well = |host: &&mut HostRun<'_>| host.report.as_ref().is_none_or(|it| it.error.is_none());
         let (procedure, connection) = self.hosts.iter_mut().filter(is_well).find_map(HostRun::drain)?;
         if pauses {
             connection.ask(&[Question::Script(":".to_owned())], PAUSE).ok()?;
         }
-        procedure
-            .view(&mut Connections::new(Some(connect), cancel).lend(procedure.host(), Ok(connection)))
-            .ok()
+        Some(
+            procedure
+                .view(&mut Connections::new(Some(connect), cancel).lend(procedure.host(), Ok(connection))),
+        )
     }
 }
 
@@ -235,21 +252,39 @@ impl<'a> HostRun<'a> {
         Some((procedure, self.connection.as_mut().ok()?.host.as_mut()))
     }
 
-    /// The wait for the tasks that the host's drain suspends, unless it has been taken already.
-    pub(super) fn take_resident_wait(&mut self, options: &RunOptions<'a>) -> Option<Wait<'a>> {
-        let tasks = Some(std::mem::take(&mut self.resident)).filter(|tasks| !tasks.is_empty())?;
+    /// Lists the tasks that do not move, although the plan has a step that moves the host's tasks.
+    fn outage_warning(&self) -> Option<Finding> {
+        let Outage { resident, replaced, .. } = &self.outage;
+        let seen = if !resident.is_empty() {
+            format!(
+                "these tasks cannot move, and are down until the agent with their volumes is back: {}",
+                few(resident)
+            )
+        } else if !replaced.is_empty() && !drain_of(self.steps()?)?.in_place {
+            format!(
+                "the agent keeps its tasks outside Docker, since some cannot move; only these restart: {}",
+                few(replaced)
+            )
+        } else {
+            return None;
+        };
+        Some(Finding::new("outage", Some(self.name()), Level::Warned, seen))
+    }
+
+    /// The wait for the tasks that the host's drain does not move, unless it has been taken already.
+    pub(super) fn take_outage_wait(&mut self, options: &RunOptions<'a>) -> Option<Wait<'a>> {
+        let outage = Some(std::mem::take(&mut self.outage)).filter(|outage| *outage != Outage::default())?;
         let procedure = drain_of(self.steps()?)?.procedure.clone();
         let (connect, cancel, events) = (options.connect, options.cancel, options.events.clone());
         Some(Box::new(move |host| {
             let procedure = procedure.get();
-            let waits_for = "tasks to restart with their persistent volumes".to_owned();
-            events.send(Event::Settling {
-                host: Some(procedure.host().clone()),
-                waits_for,
-                reason: few(&tasks),
-            });
+            let (waits_for, reason) = match outage.resident.is_empty() {
+                true => ("Marathon to replace tasks".to_owned(), few(&outage.replaced)),
+                false => ("tasks to restart with their persistent volumes".to_owned(), few(&outage.resident)),
+            };
+            events.send(Event::Settling { host: Some(procedure.host().clone()), waits_for, reason });
             let mut hosts = Connections::new(Some(connect), cancel).lend(procedure.host(), Ok(host));
-            Ok(procedure.await_resident(&mut hosts, &tasks)?)
+            Ok(procedure.await_return(&mut hosts, &outage)?)
         }))
     }
 
@@ -257,14 +292,16 @@ impl<'a> HostRun<'a> {
         self.desired().unit_with_tasks().map(|unit| unit.role.as_str())
     }
 
-    /// Whether the host's plan starts or restarts an agent, which may change the tasks that the agent can accept.
-    fn renews_agent(&self) -> bool {
+    /// Whether the host's plan starts an agent that is not active now, or changes what its agent offers.
+    fn renews_agent(&self, master: &Master) -> bool {
         let Some((plan, unit)) = self.steps().zip(self.desired().unit_with_tasks()) else { return false };
-        plan.steps.iter().any(|step| match &step.action {
-            Action::Start(start) => start.unit == unit.name,
-            Action::Restart(restart) => restart.unit == unit.name,
-            _ => false,
-        })
+        let is_other = !master.is_active(&self.resolved.agent_name) || changes_agent(plan, self.desired());
+        is_other
+            && plan.steps.iter().any(|step| match &step.action {
+                Action::Start(start) => start.unit == unit.name,
+                Action::Restart(restart) => restart.unit == unit.name,
+                _ => false,
+            })
     }
 }
 

@@ -60,8 +60,8 @@ pub struct HostRun<'a> {
     /// If a simulation of the run shows that some of this host's steps would be skipped even though no step fails, the
     /// message that explains why.
     pub(super) stops_early: Option<String>,
-    /// The tasks that the host's drain cannot move to other agents, because their persistent volumes are on this host.
-    pub(super) resident: Vec<String>,
+    /// The tasks that the host's drain does not move to other agents.
+    pub(super) outage: apps::Outage,
 }
 
 pub struct ConnectedHost<'a> {
@@ -135,7 +135,7 @@ impl<'a> HostRun<'a> {
             deferred: None,
             unknown: Vec::new(),
             stops_early: None,
-            resident: Vec::new(),
+            outage: apps::Outage::default(),
         }
     }
 
@@ -357,7 +357,7 @@ impl<'a> HostRun<'a> {
             self.intent(mission, &options.cluster.name, options.name).filter(|_| mission.switches().installs);
         // The masters reboot after the agents, and no task can start without them. Other runs restart them first.
         let reboots = self.steps()?.steps.iter().any(|step| matches!(step.action, Action::Reboot(_)));
-        let last_wait = if reboots { self.take_resident_wait(options) } else { None };
+        let last_wait = if reboots { self.take_outage_wait(options) } else { None };
         let plan = self.plan.as_ref()?.as_ref().ok()?;
         let installed = plan.package_changes().filter_map(PackageChange::digest).copied();
         let mirrored = self.packages().into_iter().flat_map(|set| set.digests(&self.desired().mirrored));

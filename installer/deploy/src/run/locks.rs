@@ -21,7 +21,7 @@ impl Run<'_> {
     /// Lets only one run launch test tasks, since two would remove each other's. If they compete for the hosts with
     /// Marathon, only one can lock a majority.
     pub fn refuse_second_test(&self) -> Result<(), RunError> {
-        let hosts = || self.hosts.iter().filter(|host| host.resolved.has("marathon"));
+        let hosts = || self.hosts.iter().filter(|host| host.resolved.runs("marathon"));
         let own = hosts().filter(|host| host.connection.is_ok()).count();
         if own * 2 > hosts().count() { Ok(()) } else { refuse(hosts().filter_map(lock_error)) }
     }

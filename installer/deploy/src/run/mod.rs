@@ -181,7 +181,7 @@ impl<'a> Run<'a> {
                 self.remove_own_records()?;
                 self.test_new_task_paths(mission, operator)?;
                 self.confirm(mission)?;
-                self.await_resident_tasks()?;
+                self.await_drained_tasks()?;
                 self.report_missed_mirrors(operator);
             }
             if !self.has_next(mission)? {

@@ -508,6 +508,17 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         judge: Judge::Answers(left_out::spare_members),
     },
     BuiltIn {
+        name: "needed-services",
+        about: "a host's first run restarts an existing service only if the ensembles that it needs are running \
+             or part of the run",
+        looks_at: "the restarts in the plan, and a test connection to each member that `--limit` excludes",
+        why: "Docker would kill its tasks, and come back without its cluster store",
+        remedy: "add the ensemble's hosts to `--limit`",
+        level: Level::Excluded,
+        commands: &[Apply],
+        judge: Judge::Answers(left_out::needed_services),
+    },
+    BuiltIn {
         name: "bgp-peers",
         about: "the run does not change the AS number of a peer whose session is established",
         looks_at: "the host's peers in etcd, and BIRD's sessions",

@@ -9,6 +9,7 @@ use super::{Subject, strict_level};
 use crate::plan::Interruption;
 use config::desired::{HealthCheck, Probe};
 use config::resolve::Cluster;
+use config::roles::service_of;
 use facts::finding::Finding;
 use facts::{Answer, Question};
 use model::diagnostic::{few, quantity};
@@ -49,7 +50,7 @@ fn interruption(cluster: &Cluster, subject: &Subject<'_>) -> Option<Interruption
 /// The query for the agent's tasks; `None` if the host's plan affects none.
 pub fn question(cluster: &Cluster, subject: &Subject<'_>) -> Option<Question> {
     interruption(cluster, subject)?;
-    let agent = subject.desired.unit_with_tasks().filter(|unit| unit.role.as_str() == "mesos-agent")?;
+    let agent = subject.desired.unit_with_tasks().filter(|unit| service_of(&unit.role) == "mesos-agent")?;
     let mut request: HealthCheck = agent.health.first()?.clone();
     let (Probe::Http { path, .. } | Probe::Https { path, .. }) = &mut request.probe else { return None };
     "/state".clone_into(path);
@@ -66,13 +67,13 @@ pub fn findings(cluster: &Cluster, subject: &Subject<'_>, answer: &Answer, is_st
     let Some(State { frameworks }) = answer.body().ok().and_then(|body| facts::json_as(&body)) else {
         // The run may be what repairs an unhealthy agent.
         let is_healthy =
-            subject.plan.is_ok_and(|plan| plan.unhealthy.is_empty()) && subject.host.has("mesos-agent");
+            subject.plan.is_ok_and(|plan| plan.unhealthy.is_empty()) && subject.host.runs("mesos-agent");
         let seen = "the agent does not list its tasks, so the run may kill those of other frameworks";
         let fix = "Check that the agent serves `/state`.";
         return Vec::from_iter(is_strict.then(|| finding(is_healthy, seen.to_owned(), fix)));
     };
     let marathon =
-        cluster.with_role("marathon").find_map(|host| host.vars.get("marathon_framework_name")?.as_str());
+        cluster.running("marathon").find_map(|host| host.vars.get("marathon_framework_name")?.as_str());
     let of_framework = |Framework { name, checkpoint, executors }: &Framework| {
         let is_other = Some(name.as_str()) != marathon;
         let killed = executors.iter().filter(|executor| interruption.kills(&executor.id, *checkpoint));

@@ -1,11 +1,11 @@
-//! Checks that restarting a quorum member is safe when other members are not part of the run, for example with
-//! `--limit`.
+//! Checks that restarts are safe when ensemble members are not part of the run, for example with `--limit`.
 
 use super::{Input, Problem, Subject};
 use crate::plan::restarts;
 use config::desired::ManagedUnit;
-use config::resolve::{ClusterHost, majority};
+use config::resolve::{ClusterHost, Member, majority};
 use facts::{Answer, Question};
+use model::RoleName;
 use model::diagnostic::few;
 
 pub(super) fn spare_members(input: &Input<'_>) -> Vec<Problem> {
@@ -40,6 +40,35 @@ pub(super) fn spare_members(input: &Input<'_>) -> Vec<Problem> {
         }
     }
     problems
+}
+
+/// Excludes a host whose existing service would be restarted to use an ensemble that does not run yet.
+pub(super) fn needed_services(input: &Input<'_>) -> Vec<Problem> {
+    let of_host = |(subject, asked): (&Subject<'_>, &[(Question, Answer)])| {
+        let plan = subject.plan.ok()?;
+        let is_adopted = |unit: &&ManagedUnit| {
+            !subject.facts.is_ours(&unit.name) && plan.restarts().any(|name| *name == unit.name)
+        };
+        subject.desired.units.iter().filter(is_adopted).find_map(|unit| {
+            let (role, absent) =
+                unit.needs.iter().find_map(|role| Some((role, absent_members(input, asked, role)?)))?;
+            let seen = format!("{} needs {role}, which does not respond on {absent}", unit.name);
+            Some(subject.exclude(seen, format!("Add `@{role}` to `--limit`.")))
+        })
+    };
+    input.asked().filter_map(of_host).collect()
+}
+
+/// Lists the members outside the run that accept no connection, if the others are no majority.
+fn absent_members(input: &Input<'_>, asked: &[(Question, Answer)], role: &RoleName) -> Option<String> {
+    let members = &input.cluster.ensemble(role.as_str()).filter(|ensemble| !ensemble.external)?.members;
+    let is_absent = |member: &&Member| {
+        let probe = Question::Connect { address: member.address.clone(), port: member.port };
+        asked.iter().any(|(question, answer)| *question == probe && matches!(answer, Answer::Failed { .. }))
+            && input.leaves_out(member.name.as_str())
+    };
+    let absent: Vec<&str> = members.iter().filter(is_absent).map(|member| member.name.as_str()).collect();
+    (members.len() - absent.len() < majority(members.len())).then(|| few(absent))
 }
 
 /// The host's units that are members of an ensemble, are currently healthy, and will be restarted by the host's plan.

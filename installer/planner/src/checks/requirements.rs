@@ -39,7 +39,7 @@ fn required<'a>(
     let all = roles.flat_map(|role| role.requires.iter().map(move |requirement| (role, requirement)));
     all.filter(|(_, requirement)| {
         applies(requirement.containerizer.as_ref(), &subject.host.containerizers)
-            && requirement.beside.as_ref().is_none_or(|role| subject.host.has(role.as_str()))
+            && requirement.beside.as_ref().is_none_or(|role| subject.host.runs(role.as_str()))
             && requirement.when.as_ref().is_none_or(|when| {
                 subject.version_of(when).is_some_and(|(_, version)| violation(when, &version).is_none())
             })

@@ -3,7 +3,7 @@
 use facts::STATE_DIR;
 use facts::history::RecordError;
 use model::diagnostic::{Explain, Explanation};
-use model::{HostName, HostPath, PackageName, RunName, UnitName};
+use model::{HostName, HostPath, PackageName, RoleName, RunName, UnitName};
 
 /// Why a host cannot be planned. The host was not changed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -51,6 +51,10 @@ pub enum PlanError {
     Unknown(String),
     Masked {
         unit: UnitName,
+    },
+    /// The host loses a role whose service the site is meant to manage.
+    SiteService {
+        role: RoleName,
     },
     /// The host cannot be rolled back to an earlier run.
     Record {
@@ -110,6 +114,10 @@ impl Explain for PlanError {
             Self::Masked { unit } => Explanation::new(
                 format!("{unit} is masked, so it cannot be started"),
                 format!("Run `systemctl unmask {unit}` on the host, then run the command again."),
+            ),
+            Self::SiteService { role } => Explanation::new(
+                format!("removing the role `{role}` would stop a service that is left to the site"),
+                "Restore the role, and run `reset` with `--limit` for this host.",
             ),
             Self::Record { run, error } => {
                 error.explanation().prefixed(format!("cannot roll back to run {run}: "))

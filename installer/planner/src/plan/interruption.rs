@@ -37,8 +37,11 @@ impl Interruption {
             steps.iter().any(|step| matches!(step.action, Action::Reboot(_)) || stops(step, &agent.name));
         let loses_state = restarts_agent && changed(agent, agent.tasks.as_ref()?, facts, steps).is_some();
         // A drain for Docker's sake does nothing on an agent without containers.
-        let leaves = is_drained(steps) && (!containers.is_empty() || cluster.rollout.drain == Drain::Always);
-        let kills_all = goes_down || loses_state || leaves;
+        let drains = is_drained(steps) && (!containers.is_empty() || cluster.rollout.drain == Drain::Always);
+        let stays = steps.iter().any(|step| matches!(&step.action, Action::Drain(drain) if drain.in_place));
+        let kills_all = goes_down || loses_state || drains && !stays;
+        // A drain stops the agent briefly if it must spread an application.
+        let restarts_agent = restarts_agent || drains;
         (kills_all || restarts_agent || !containers.is_empty()).then_some(Self {
             kills_all,
             restarts_agent,

@@ -25,6 +25,7 @@ pub mod reboot;
 mod reset;
 mod revocation;
 pub(crate) mod routing;
+mod site_roles;
 mod step;
 mod system;
 mod tasks;
@@ -52,7 +53,7 @@ pub use preview::preview;
 pub use reset::{found_data, reset};
 pub use revocation::{with_revocation, writes_revocation_list};
 pub use step::{HostPlan, Step};
-pub use tasks::{threat, with_drain};
+pub use tasks::{changes_agent, threat, with_drain};
 pub use units::unhealthy;
 pub use unknown::take_unknown;
 pub use update::with_update;
@@ -77,6 +78,7 @@ pub fn plan(
     packages: Option<&PackageSet>,
 ) -> Result<HostPlan, PlanError> {
     check_supported(facts)?;
+    site_roles::check(desired, facts)?;
     let desired = &system::applicable(desired, facts);
     let mut changes = packages::steps(desired, facts, packages)?;
     let mut written = files::steps(desired, facts)?;

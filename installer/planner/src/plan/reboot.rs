@@ -117,8 +117,9 @@ fn drain(place: &ServiceOnHost<'_>, facts: &Facts) -> Option<Step> {
     {
         return None;
     }
-    let component = components::ALL.iter().find(|component| component.role() == unit.role.as_str())?;
-    let drain = Drain { unit: unit.name.clone(), procedure: Payload::new(component.vacate(place)?) };
+    let component = components::of_role(&unit.role)?;
+    let drain =
+        Drain { unit: unit.name.clone(), in_place: false, procedure: Payload::new(component.vacate(place)?) };
     Some(Step::new(
         Action::Drain(drain),
         format!("a reboot kills tasks: {}", listed(facts, &tasks.listed_by)),

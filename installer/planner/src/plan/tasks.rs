@@ -3,18 +3,17 @@
 use super::step::stops;
 use super::{Action, AwaitHealthy, Drain, FileChange, HostPlan, Payload, Start, Step, identity};
 use apps::ServiceOnHost;
+use apps::drain::{Departure, RESUME};
 use apps::volumes::{self, Threat};
 use config::desired::{DesiredHost, ManagedUnit, Tasks};
 use config::inventory;
 use config::resolve::Cluster;
+use config::roles::is_site_role;
+use config::shell::joined;
 use facts::Facts;
 use model::diagnostic::few;
 use model::{FactName, HostPath, UnitName};
 use services::components;
-
-/// A shell command that starts a unit unless it is running. The unit may still be running after a drain, if no task had
-/// to be moved.
-const UNLESS_RUNNING: &str = "systemctl is-active -q -- \"$unit\" || start";
 
 /// Adds the steps that move tasks to other hosts, according to `[rollout] drain`. If the tasks are not moved, their
 /// names are added to the reason that is shown for the step that kills them.
@@ -52,6 +51,12 @@ pub fn threat(plan: &HostPlan, desired: &DesiredHost) -> Option<Threat> {
 
 fn gets_new_identity(unit: &ManagedUnit, steps: &[Step]) -> bool {
     unit.identity.iter().any(|identity| !identity::changes(steps, identity).is_empty())
+}
+
+/// Whether the plan gives the host's agent another identity, such as other resources or attributes.
+pub fn changes_agent(plan: &HostPlan, desired: &DesiredHost) -> bool {
+    let identity = desired.unit_with_tasks().and_then(|unit| unit.identity.as_ref());
+    identity.is_some_and(|identity| plan.steps.iter().any(|step| step.file() == Some(&identity.kept_in)))
 }
 
 pub(super) fn is_drained(steps: &[Step]) -> bool {
@@ -117,10 +122,15 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
     };
     let script = |name: &&FactName| desired.facts.iter().find(|fact| fact.name == **name);
     let lists = lists.iter().filter_map(script).map(|fact| fact.script.to_string()).collect();
-    let component = components::ALL.iter().find(|component| component.role() == unit.role.as_str());
-    let procedure = component
+    let departure = match always || ended.iter().any(|ended| *ended.by == unit.name) {
+        true if leaves_volumes(unit, steps) => Departure::Permanent,
+        true => Departure::Temporary,
+        false if is_managed_by_site(unit, facts) => Departure::Never,
+        false => Departure::IfAllCanMove,
+    };
+    let procedure = components::of_role(&unit.role)
         .filter(|_| cluster.rollout.drain != inventory::Drain::Never)
-        .and_then(|component| component.move_tasks(place, lists, !leaves_volumes(unit, steps)));
+        .and_then(|component| component.move_tasks(place, lists, departure));
     let Some(procedure) = procedure else {
         for Ended { by, listed_by, .. } in &ended {
             let step = steps.iter_mut().find(|step| restarts(step, by) || stops(step, by));
@@ -136,17 +146,24 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
     // Until they have moved, the tasks of a departing host need its other services too, such as DNS.
     let departs = |step: &Step| is_stopped && matches!(step.action, Action::Stop(_));
     let first = steps.iter().position(|step| ends(step) || departs(step));
-    let drain = Action::Drain(Drain { unit: unit.name.clone(), procedure: Payload::new(procedure) });
+    let in_place = departure == Departure::Never;
+    let drain =
+        Action::Drain(Drain { unit: unit.name.clone(), in_place, procedure: Payload::new(procedure) });
     steps.insert(first.unwrap_or(steps.len()), Step::new(drain, reason));
     if !own {
         let waits =
             |step: &Step| matches!(&step.action, Action::AwaitHealthy(wait) if wait.unit == unit.name);
         steps.retain(|step| !waits(step));
-        let start = Start { unit: unit.name.clone(), first: Payload::new(Some(UNLESS_RUNNING.to_owned())) };
+        let start = Start { unit: unit.name.clone(), first: Payload::new(Some(joined([RESUME]))) };
         steps.push(Step::new(Action::Start(start), "to run tasks again after the drain"));
         let wait = AwaitHealthy { unit: unit.name.clone(), managed: Payload::new((*unit).clone()) };
         steps.push(Step::new(Action::AwaitHealthy(wait), "after starting it"));
     }
+}
+
+/// Whether the site has managed the service until this run.
+fn is_managed_by_site(unit: &ManagedUnit, facts: &Facts) -> bool {
+    !facts.is_ours(&unit.name) || facts.receipt.iter().flat_map(|receipt| &receipt.roles).any(is_site_role)
 }
 
 /// Handles a service that is stopped but still has running tasks. Those tasks cannot be moved to other hosts until the

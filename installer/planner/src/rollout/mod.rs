@@ -43,6 +43,7 @@ fn services(hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {
     let mut work = nodes::Work::new(hosts);
     work.mirrors_first();
     work.dependencies_first();
+    work.drains_after_marathon();
     work.clients_stop_first();
     work.windows(rollout);
     work.leader_last();

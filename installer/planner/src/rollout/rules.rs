@@ -79,6 +79,27 @@ impl Work<'_> {
         }
     }
 
+    /// A drain needs Marathon, so an agent's turn waits for Marathon's restarts.
+    pub(super) fn drains_after_marathon(&mut self) {
+        let together = &self.order.together;
+        // Only then does a host with both services restart Marathon first.
+        let is_earlier = |unit: &ManagedUnit| {
+            !together.contains(&unit.role) && relies_on(unit, &self.units).is_disjoint(together)
+        };
+        let marathon = self.units.values().find(|unit| unit.role.as_str() == "marathon" && is_earlier(unit));
+        let Some(restarts) = marathon.map(|unit| self.of(unit, SETTLING)) else { return };
+        let drains = |id: &NodeId| {
+            self.steps(&self.graph.nodes[*id]).any(|step| matches!(step.action, Action::Drain(_)))
+        };
+        let agents = self.units.values().filter(|unit| unit.tasks.is_some() && together.contains(&unit.role));
+        let turns: Vec<NodeId> =
+            agents.flat_map(|unit| self.of(unit, &[Heal, Restart])).filter(drains).collect();
+        if !turns.is_empty() {
+            let gate = self.graph.over(restarts);
+            self.graph.add_gates(&turns, gate);
+        }
+    }
+
     /// Adds a condition (gate) that is met once `role` is healthy on a majority of its hosts. Returns `None` if that is
     /// already the case.
     fn healthy(&mut self, role: &RoleName) -> Option<GateId> {

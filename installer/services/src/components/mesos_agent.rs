@@ -16,9 +16,9 @@ impl Component for MesosAgent {
         &self,
         on: &ServiceOnHost<'_>,
         lists: Vec<String>,
-        returns: bool,
+        departure: drain::Departure,
     ) -> Option<Arc<dyn Procedure>> {
-        drain::move_tasks(on, lists, returns)
+        drain::move_tasks(on, lists, departure)
     }
 
     fn vacate(&self, on: &ServiceOnHost<'_>) -> Option<Arc<dyn Procedure>> {

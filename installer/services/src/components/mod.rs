@@ -8,8 +8,10 @@ mod mesos_agent;
 
 use std::sync::Arc;
 
+use apps::drain::Departure;
 use apps::{Procedure, ServiceOnHost};
 use config::resolve::{Cluster, ClusterHost};
+use config::roles::service_of;
 use facts::Question;
 use facts::finding::{Finding, NamedCheck};
 use facts::proof::Proof;
@@ -38,13 +40,12 @@ pub trait Component: Sync {
     /// Returns the procedure that moves the service's tasks to other hosts.
     ///
     /// `lists` are scripts that list tasks in the format of [`Tasks::listed_by`](config::desired::Tasks::listed_by). If
-    /// none of the scripts lists a task, nothing has to be moved. `returns` is true if the service will come back with
-    /// its persistent volumes. Tasks with a volume then wait for the service instead of moving.
+    /// none of the scripts lists a task, nothing has to be moved.
     fn move_tasks(
         &self,
         _on: &ServiceOnHost<'_>,
         _lists: Vec<String>,
-        _returns: bool,
+        _departure: Departure,
     ) -> Option<Arc<dyn Procedure>> {
         None
     }
@@ -58,6 +59,11 @@ pub trait Component: Sync {
 
 /// All components that have custom code.
 pub const ALL: &[&dyn Component] = &[&marathon_lb::MarathonLb, &mesos_agent::MesosAgent];
+
+/// The component of a role's service.
+pub fn of_role(role: &RoleName) -> Option<&'static dyn Component> {
+    ALL.iter().copied().find(|component| component.role() == service_of(role))
+}
 
 /// The components whose role is present in the cluster.
 pub fn of(cluster: &Cluster) -> impl Iterator<Item = &'static dyn Component> {

@@ -61,7 +61,7 @@ pub struct TaskPath<'a> {
 impl<'a> TaskPath<'a> {
     /// Returns `None` unless the host runs tasks with their own addresses.
     pub fn of(cluster: &Cluster, host: &'a ClusterHost) -> Option<Self> {
-        if !host.has("mesos-agent") || !(host.has("calico-mesos") || host.has("calico-libnetwork")) {
+        if !host.runs("mesos-agent") || !(host.has("calico-mesos") || host.has("calico-libnetwork")) {
             return None;
         }
         let port = u16::try_from(host.vars.get("mesos_agent_port")?.as_u64()?).ok();

@@ -70,7 +70,7 @@ pub(super) fn with_hosts(
     let selected = Vec::from_iter(prepared.desired.iter().map(|host| host.host.clone()));
     let locks = kind == Kind::ChangeHosts;
     // Other hosts are connected to only when they are needed.
-    let is_needed = |host: &ClusterHost| locks || host.has("marathon") || host.has("mesos-master");
+    let is_needed = |host: &ClusterHost| locks || host.runs("marathon") || host.runs("mesos-master");
     prepared.desired.retain(|host| prepared.cluster.host(host.host.as_str()).is_some_and(is_needed));
     let reporter = match kind {
         Kind::Inspect => common.reporter()?,

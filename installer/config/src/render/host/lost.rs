@@ -43,7 +43,7 @@ pub(super) fn add(
     };
     let roles: Vec<&Role> = cluster.roles_of(&former).collect();
     for role in &roles {
-        for unit in role.units.iter().filter(|unit| !host.runs(role, unit)) {
+        for unit in role.units.iter().filter(|unit| !host.has_unit(role, unit)) {
             work.unit(role, unit, &roles, &[]);
         }
     }

@@ -14,6 +14,9 @@ use apps::Procedure;
 pub struct Drain {
     /// The unit.
     pub unit: UnitName,
+    /// Whether the service stays in its cluster, and keeps the tasks that the restart does not kill.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub in_place: bool,
     /// The service-specific procedure that moves the tasks.
     #[serde(skip)]
     pub procedure: Payload<dyn Procedure>,
@@ -21,7 +24,10 @@ pub struct Drain {
 
 impl fmt::Display for Drain {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "move the tasks of {} to other hosts", self.unit)
+        match self.in_place {
+            true => write!(f, "ensure that applications in Docker also run on other hosts"),
+            false => write!(f, "move the tasks of {} to other hosts", self.unit),
+        }
     }
 }
 
@@ -39,6 +45,10 @@ impl ActionKind for Drain {
     }
 
     fn manual_step(&self, _host: &HostName) -> ManualStep {
+        if self.in_place {
+            return ManualStep::new("List the tasks in Docker", "docker ps --filter name=mesos-")
+                .text("Ensure that their applications also run on other hosts.");
+        }
         let unit = &self.unit;
         ManualStep::new(
             format!("Move the tasks of `{unit}` to other hosts"),

@@ -1,0 +1,88 @@
+//! Drains before Docker's restart. `web` runs in Docker, and `job` does not.
+
+use super::*;
+
+fn job(constraints: Value, task: Value) -> Value {
+    json!({"id": "/job", "instances": 1, "constraints": constraints, "tasks": [task]})
+}
+
+fn pinned() -> Value {
+    job(json!([["hostname", "CLUSTER", "a"]]), task("job.1", "a"))
+}
+
+fn cluster(web: &[Value], job: Value) -> Cluster {
+    Cluster { others: vec![job], ..Cluster::new(&[agent("a", 1.0), agent("b", 0.0)], web) }
+}
+
+fn before_docker(departure: Departure) -> Move {
+    Move { departure, ..procedure("3 job.1 web.1 web.2", "2 web.1 web.2") }
+}
+
+fn message<T: std::fmt::Debug>(result: Result<T, Stop>) -> String {
+    let Err(Stop::Because(why)) = result else { panic!("{result:?}") };
+    why.message
+}
+
+#[test]
+fn an_agent_stays_for_a_task_outside_docker_that_cannot_move() {
+    let done = |departure, job| {
+        let mut cluster = cluster(&moving(2), job);
+        before_docker(departure).run(&mut cluster, &Drains::default()).unwrap();
+        cluster.done
+    };
+    let movable = job(json!([]), task("job.1", "a"));
+    assert!(done(Departure::IfAllCanMove, pinned()).is_empty());
+    assert!(
+        done(Departure::IfAllCanMove, job(json!([]), with_volume("job.1", "a", "TASK_RUNNING"))).is_empty()
+    );
+    assert!(done(Departure::Never, movable.clone()).is_empty());
+    assert_eq!(done(Departure::IfAllCanMove, movable), [LEAVES]);
+}
+
+#[test]
+fn an_application_without_a_task_elsewhere_is_spread_first() {
+    let mut cluster = cluster(&gathered(), pinned());
+    before_docker(Departure::IfAllCanMove).run(&mut cluster, &Drains::default()).unwrap();
+    assert!(
+        matches!(&cluster.done[..], [_, stop, _, start] if stop == STOPS && start == STARTS),
+        "{:?}",
+        cluster.done
+    );
+}
+
+#[test]
+fn a_task_in_docker_that_is_pinned_or_has_a_volume_is_refused() {
+    let refusal = |web: Value| {
+        let (mut cluster, drain) = (cluster(&[web], pinned()), before_docker(Departure::Never));
+        let view = drain.view(&mut cluster).unwrap();
+        message(drain.dry_run(&mut cluster, &view))
+    };
+    let mut web = app(1, &[task("web.1", "a")]);
+    web["constraints"] = pinned()["constraints"].take();
+    assert!(refusal(web).starts_with("/web has 1 task to move off this agent"));
+    assert!(refusal(resident()[0].take()).starts_with("/web runs in Docker with a persistent volume"));
+}
+
+#[test]
+fn the_next_drain_does_not_rely_on_a_task_that_dies_with_docker() {
+    let mut web = app(2, &[task("web.0", "b"), task("web.1", "a")]);
+    web["constraints"] = json!([["hostname", "GROUP_BY", "2"]]);
+    let (mut cluster, drains) = (cluster(&[web], pinned()), Drains::default());
+    before_docker(Departure::Never).run(&mut cluster, &drains).unwrap();
+
+    let mut next = Move { departure: Departure::Never, ..procedure("1 web.0", "1 web.0") };
+    next.access.agent = "b".parse().unwrap();
+    assert!(message(next.run(&mut cluster, &drains)).ends_with("/web to have a ready task on another agent"));
+    cluster.app[0]["tasks"][1] = task("web.3", "a");
+    assert_eq!(next.run(&mut cluster, &drains), Ok(()));
+}
+
+#[test]
+fn the_run_waits_for_the_replacements() {
+    let (mut cluster, drain) = (cluster(&moving(2), pinned()), before_docker(Departure::Never));
+    let view = drain.view(&mut cluster).unwrap();
+    let outage = drain.dry_run(&mut cluster, &view).unwrap();
+    assert!(message(drain.await_return(&mut cluster, &outage)).ends_with("replace the tasks of /web"));
+    cluster.app.remove(0);
+    assert_eq!(drain.await_return(&mut cluster, &outage), Ok(()));
+}

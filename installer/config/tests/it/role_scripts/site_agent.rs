@@ -1,0 +1,70 @@
+//! Agents whose configuration the tool did not write.
+
+use config::desired::DesiredHost;
+use data::Data;
+
+use crate::role_scripts::{Daemon, Place, fact};
+
+fn hosts() -> Vec<DesiredHost> {
+    testkit::fixtures::rendered(include_str!("../sent_scripts/site.toml"), &Data::built_in()).unwrap()
+}
+
+#[test]
+fn the_site_keeps_its_packages_and_all_flags_but_one() {
+    let hosts = hosts();
+    let packages = hosts.iter().flat_map(|host| &host.packages).map(|package| package.name.as_str());
+    let files = hosts.iter().flat_map(|host| host.files.keys()).map(|path| path.as_str());
+    let is_theirs = |name: &&str| {
+        ["mesos", "marathon", "zookeeper"]
+            .iter()
+            .any(|word| name.split('/').any(|part| part.starts_with(word)))
+    };
+    assert_eq!(
+        Vec::from_iter(packages.chain(files).filter(is_theirs)),
+        ["/etc/mesos-slave/docker", "/usr/local/libexec/calico-mesos-install/mesos-docker"]
+    );
+}
+
+#[test]
+fn tasks_are_read_from_the_directory_of_the_running_agent() {
+    let place = Place::new();
+    let [option, variable, default, file] = ["option", "variable", "default", "file"].map(|name| {
+        place.make(&format!("{name}/meta/slaves/latest/frameworks/f/executors/e/runs/r/tasks/{name}"));
+        place.path(name).display().to_string()
+    });
+    place.make("etc");
+    fs_err::write(place.path("etc/work_dir"), file).unwrap();
+    place.make("proc/7");
+    place.main_process(7);
+    let script = fact(&hosts()[1], "site_agent_tasks")
+        .replace("/tmp/mesos", &default)
+        .replace("/proc/", "/var/lib/proc/");
+    let variable = format!("MESOS_WORK_DIR={variable}");
+    for (argument, environment, tasks) in [
+        (format!("--work_dir={option}").as_str(), variable.as_str(), "1 option"),
+        ("--master=m", &variable, "1 variable"),
+        ("--master=m", "", "1 default"),
+        ("mesos-init-wrapper", "", "1 file"),
+    ] {
+        fs_err::write(place.path("proc/7/cmdline"), format!("{argument}\0")).unwrap();
+        fs_err::write(place.path("proc/7/environ"), format!("{environment}\0")).unwrap();
+        assert_eq!(place.says(&script), tasks);
+    }
+}
+
+#[test]
+fn an_agent_must_take_the_flag_and_keep_its_tasks() {
+    let (place, script) = (Place::new(), fact(&hosts()[1], "site_agent_obstacle"));
+    assert_eq!(place.says(&script), "mesos-slave.service is not running");
+    for (flag, program, kill_mode, obstacle) in [
+        ("--master=m", "mesos-init-wrapper", "process", "none"),
+        ("--master=m", "mesos-init-wrapper", "control-group", "may kill the tasks"),
+        ("--master=m", "mesos-slave", "process", "does not read"),
+        ("--docker=/opt/shim", "mesos-init-wrapper", "process", "calls Docker as /opt/shim"),
+    ] {
+        let agent = Daemon::start(&place, "mesos-slave", flag);
+        let unit = format!("MainPID={}\nExecStart={program}\nKillMode={kill_mode}", agent.0.id());
+        place.program("systemctl", &format!("echo 'Id=mesos-slave.service\n{unit}'"));
+        assert!(place.says(&script).contains(obstacle), "{obstacle}");
+    }
+}
