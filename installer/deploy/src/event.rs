@@ -79,6 +79,8 @@ pub enum Event {
     },
     /// The result of a preflight check or of a `verify` check.
     Check(Finding),
+    /// What the run changes in programs that the tool did not install.
+    Takeover(planner::overview::Overview),
     /// The plan of a host.
     Plan {
         /// The plan.

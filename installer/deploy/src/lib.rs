@@ -4,6 +4,7 @@
 //! plans and confirms the result. A [`run::Mission`] defines the desired state. The [`planner`] crate computes the
 //! steps that lead there, [`transport`] connects to the hosts, and the command line displays the [`event`]s.
 
+pub mod discover;
 pub mod event;
 pub mod execute;
 pub mod host;

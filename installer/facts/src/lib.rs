@@ -4,6 +4,7 @@
 //! - `environment`: listening ports, networks and other facts for the checks
 //! - `system`: kernel, SELinux, firewall
 //! - `questions`: queries to services, programs and the host's resolver; `dns`: the format of DNS queries
+//! - `running`: the settings of programs that the tool did not install
 //! - `trial`: a trial installation by the package manager
 //! - `compact`: reduces the memory used by the facts of many hosts
 //! - `health`: the evaluation of health checks
@@ -39,6 +40,8 @@ mod query;
 mod questions;
 mod records;
 pub mod redact;
+pub mod running;
+mod secret_forms;
 mod space;
 mod state;
 mod system;

@@ -4,67 +4,18 @@
 //! common patterns for passwords and private keys are removed as well.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
-use std::sync::LazyLock;
 
 use base64::prelude::{BASE64_STANDARD_NO_PAD, Engine as _};
-use regex::{Captures, Regex};
 use secrecy::ExposeSecret as _;
 
-use crate::Facts;
+pub use crate::secret_forms::MARK;
+use crate::{Facts, secret_forms};
 use config::desired::DesiredHost;
 use config::resolve::Cluster;
-use data::Data;
-
-/// The placeholder that replaces a secret.
-const MARK: &str = "[redacted]";
 
 /// Lines and words from a secret file are searched for in logs only if they have at least this length. Shorter ones are
 /// often common words.
 const MIN_FRAGMENT_LEN: usize = 8;
-
-/// The length of the secrets that the tool generates: 32 bytes in base64.
-const GENERATED: usize = 43;
-
-/// Patterns that match secrets. The `before` and `after` capture groups are preserved.
-const FORMS: [&str; 7] = [
-    // A PEM private key. The pattern allows any text between the BEGIN and END lines, because a journal prefixes each
-    // line with a timestamp and a name.
-    r"(?s)-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----.*?-----END [A-Z ]*PRIVATE KEY[A-Z ]*-----",
-    // Truncated private keys: one without the END line, and one without the BEGIN line.
-    r"(?m)-----BEGIN [A-Z ]*PRIVATE KEY.*(\n.*[A-Za-z0-9+/=]{16}$)*",
-    r"(?m)(^.*[A-Za-z0-9+/=]{16}\n)*(^.*\n)?.*-----END [A-Z ]*PRIVATE KEY[A-Z ]*-----",
-    r#"(?<before>://[^\s/:@"]*:)[^\s/"]+(?<after>@)"#,
-    r#"(?i)(?<before>authorization"?[:=] *"?(basic|bearer) +|"auth": *")[^\s"]+"#,
-    r#"(?i)(?<before>(password|passwd|secret|token|(secret|access|api)[_-]?key|http_credentials)["']? *[:=] *)("[^"\n]+"|'[^'\n]+'|[^\s"']+)"#,
-    r"(?<before>--[a-z_-]*(password|http_credentials) +)[^\s-]\S*",
-];
-
-static PATTERNS: LazyLock<Vec<Regex>> =
-    LazyLock::new(|| FORMS.iter().filter_map(|form| Regex::new(form).ok()).collect());
-
-/// Text in the tool's own templates that matches one of the secret patterns, such as `Authorization: Basic $login`.
-/// This text is public and is not redacted.
-static OWN: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
-    let data = Data::built_in();
-    let mut own = BTreeSet::new();
-    for template in data.below("templates").filter_map(|path| data.bytes(path).ok()) {
-        let text = String::from_utf8_lossy(template);
-        own.extend(
-            PATTERNS.iter().flat_map(|form| form.find_iter(&text)).map(|found| found.as_str().to_owned()),
-        );
-    }
-    own
-});
-
-/// Matches an identifier made of words and numbers, which is exempt from redaction. Fewer than one in a million
-/// generated secrets match this pattern.
-static NAME: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new("^([A-Z]?[a-z]{3,}|[0-9_-])+$").ok());
-
-/// Matches a word that is at least as long as a generated secret. A whole base64 line of a certificate is matched as
-/// one word, so that no part of the line is mistaken for a generated secret.
-static LONG_WORD: LazyLock<Option<Regex>> =
-    LazyLock::new(|| Regex::new(&format!("(?m)^[A-Za-z0-9+/]{{64}}$|[A-Za-z0-9_-]{{{GENERATED},}}")).ok());
 
 /// Removes the secrets of a cluster from texts.
 pub struct Redactor {
@@ -121,19 +72,7 @@ impl Redactor {
                 text = text.replace(secret, MARK);
             }
         }
-        let hide = |found: &Captures<'_>| {
-            let part = |name: &str| found.name(name).map_or("", |part| part.as_str());
-            match OWN.contains(&found[0]) {
-                true => found[0].to_owned(),
-                false => format!("{}{MARK}{}", part("before"), part("after")),
-            }
-        };
-        for pattern in PATTERNS.iter() {
-            text = pattern.replace_all(&text, hide).into_owned();
-        }
-        let Some(long_word) = &*LONG_WORD else { return text };
-        let judge = |word: &Captures<'_>| if looks_generated(&word[0]) { MARK } else { &word[0] }.to_owned();
-        long_word.replace_all(&text, judge).into_owned()
+        secret_forms::hide(text)
     }
 }
 
@@ -141,16 +80,6 @@ impl Redactor {
 fn without_certificates(text: &str) -> String {
     let parts = text.split("-----END CERTIFICATE-----");
     parts.filter_map(|part| part.split("-----BEGIN CERTIFICATE-----").next()).collect()
-}
-
-/// Whether a word looks like a secret that the tool generated. It must mix upper and lower case, because harmless IDs
-/// of the same length are almost entirely in one case.
-fn looks_generated(word: &str) -> bool {
-    let count = |is_it: fn(&u8) -> bool| word.bytes().filter(is_it).count();
-    word.len() == GENERATED
-        && count(u8::is_ascii_uppercase) > 2
-        && count(u8::is_ascii_lowercase) > 2
-        && !NAME.as_ref().is_some_and(|name| name.is_match(word))
 }
 
 /// The encodings in which programs may log a secret: verbatim, JSON, URL and base64.
@@ -173,6 +102,8 @@ fn spellings(secret: &str) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::secret_forms::{FORMS, GENERATED, PATTERNS};
+    use data::Data;
 
     #[test]
     fn a_known_secret_is_removed_in_every_spelling() {

@@ -113,6 +113,8 @@ pub struct Facts {
     pub later_receipt: Option<model::LaterFormat>,
     /// The facts for the preflight checks, such as listening ports and kernel modules.
     pub environment: Environment,
+    /// The running programs that the tool did not install. Read only if the run takes over one of them.
+    pub running: Arc<super::running::Running>,
     /// The values that the fact scripts printed, by fact name. Role files define such scripts to query the host.
     /// Invalid values are left out.
     pub values: BTreeMap<FactName, String>,

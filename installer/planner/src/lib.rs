@@ -9,10 +9,13 @@ pub mod backup;
 pub mod checks;
 pub mod ensemble;
 pub mod explain;
+pub mod import;
 pub mod installed;
 pub mod left_hosts;
 #[cfg(feature = "test-support")]
 pub mod memory;
+pub mod overview;
 pub mod plan;
 pub mod restore;
 pub mod rollout;
+pub mod takeover;

@@ -11,6 +11,7 @@ for file in /etc/default/mesos "/etc/default/$daemon"; do
     [ ! -f "$file" ] || . "$file"
 done
 set +a
+export -n file
 # shellcheck disable=SC2086 # an option and its value
 [ -z "$ULIMIT" ] || ulimit $ULIMIT
 

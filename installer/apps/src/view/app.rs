@@ -17,6 +17,8 @@ pub struct App {
     /// The application's ID.
     pub id: String,
     pub(crate) instances: u64,
+    pub(crate) cmd: Option<String>,
+    pub(crate) user: Option<String>,
     pub(crate) cpus: f64,
     pub(crate) mem: f64,
     disk: f64,

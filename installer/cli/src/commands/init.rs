@@ -1,5 +1,7 @@
 //! `init`: prints a commented inventory.
 
+mod import;
+
 use crate::report::show_verbatim;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -18,9 +20,10 @@ use model::{ContainerizerName, RoleName};
 Examples:
   calico-mesos-install init > inventory.toml
   calico-mesos-install init --masters 3 --agents 10 > inventory.toml
+  calico-mesos-install init --import root@master-1 > inventory.toml
 
-The command is not interactive, and prints a valid inventory. Replace the
-example host names and addresses with your own.")]
+The command is not interactive, and prints a valid inventory. Without
+--import, replace the example host names and addresses with your own.")]
 pub struct Args {
     /// The number of masters, which must be odd.
     #[arg(long, default_value_t = 1, value_name = "N")]
@@ -34,6 +37,8 @@ pub struct Args {
     /// The path to the inventory's JSON schema, for editors. `calico-mesos-install schema` prints the schema.
     #[arg(long, value_name = "PATH", default_value = "./inventory.schema.json")]
     schema: String,
+    #[command(flatten)]
+    import: import::ImportArgs,
 }
 
 /// The maximum number of masters, and the maximum number of agents, in a generated inventory.
@@ -44,13 +49,26 @@ const LARGEST: u32 = 10_000;
 pub(super) const TEMPLATE: &str = "templates/inventory.toml";
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
+    if let Some(master) = &args.import.import {
+        check_schema(&args.schema)?;
+        return import::run(common, master, &args.import, &args.schema);
+    }
     show_verbatim(&inventory(args, &common.data()?)?);
     Ok(Exit::Done)
 }
 
 /// Renders the inventory that `init` prints by default, which has one master and two agents.
 pub(super) fn default_inventory(data: &Data) -> Result<String, Failure> {
-    inventory(&Args { masters: 1, agents: 2, containerizers: Vec::new(), schema: String::new() }, data)
+    inventory(
+        &Args {
+            masters: 1,
+            agents: 2,
+            containerizers: Vec::new(),
+            schema: String::new(),
+            import: Default::default(),
+        },
+        data,
+    )
 }
 
 /// The context of the template.
@@ -136,7 +154,11 @@ fn check(args: &Args, roles: &Catalogue, all: &[&ContainerizerName]) -> Result<(
         let help = suggestion(unknown.as_str(), "containerizers", known);
         return Err(Failure::usage(Explanation::new(format!("unknown containerizer `{unknown}`"), help)));
     }
-    if args.schema.contains(char::is_control) {
+    check_schema(&args.schema)
+}
+
+fn check_schema(path: &str) -> Result<(), Failure> {
+    if path.contains(char::is_control) {
         return Err(Failure::usage(
             "the schema path must not contain line breaks or other control characters",
         ));
@@ -187,7 +209,13 @@ mod tests {
     use model::diagnostic::Source;
 
     fn made(masters: u32, agents: u32) -> Vec<String> {
-        let args = Args { masters, agents, containerizers: Vec::new(), schema: "x.json".to_owned() };
+        let args = Args {
+            masters,
+            agents,
+            containerizers: Vec::new(),
+            schema: "x.json".to_owned(),
+            import: Default::default(),
+        };
         let source = Source::new("inventory.toml", inventory(&args, &Data::built_in()).unwrap());
         let inventory = Inventory::parse(&source, &PathBase::default()).unwrap();
         inventory.hosts.iter().map(|host| format!("{} {}", host.name, host.address)).collect()
@@ -226,6 +254,7 @@ mod tests {
             agents: 2,
             containerizers: Vec::new(),
             schema: "docs/reference/inventory.schema.json".to_owned(),
+            import: Default::default(),
         };
         let example = include_str!("../../../../inventory.example.toml");
         assert_eq!(

@@ -13,6 +13,7 @@ mod progress;
 mod screen;
 mod steps;
 mod table;
+mod takeover;
 mod transfers;
 mod wrap;
 
@@ -32,6 +33,7 @@ pub use table::{
     Changes, HostStatus, show_apps, show_earlier_runs, show_grid, show_hosts, show_paragraphs, show_problems,
     show_runs, show_services, show_table,
 };
+pub use takeover::show_takeover;
 pub use transfers::Transfers;
 
 use std::io::IsTerminal as _;

@@ -118,7 +118,7 @@ impl Show for Progress {
             }
             Event::Plan { plan } => self.steps += plan.steps.len(),
             // These events need no progress output. The command itself prints all check results together.
-            Event::Check(_) | Event::Run(_) | Event::Host(_) => {}
+            Event::Check(_) | Event::Takeover(_) | Event::Run(_) | Event::Host(_) => {}
         }
     }
 }

@@ -10,12 +10,14 @@ use super::{Common, Exit, Failure, finish, lock_owner, refusal};
 use crate::alike::AddressOf;
 use crate::report::{
     Changes, Format, Paint as _, Reporter, eprint, print, show_brief_plan, show_findings, show_plan,
+    show_takeover,
 };
 use deploy::event::Event;
 use deploy::mission::Mission;
 use deploy::run::{Operator, Run, Stopped};
 use facts::finding::{Finding, Level};
 use model::diagnostic::{Explanation, quantity};
+use planner::overview::Overview;
 use planner::plan::{self, HostPlan};
 
 /// The options of a command that changes hosts.
@@ -138,6 +140,13 @@ impl Operator for Terminal<'_> {
         self.reporter.flush();
         if !findings.is_empty() && self.reporter.format() != Format::Json {
             eprint!("{}", show_findings(findings, &|host| self.prepared.address_of(host)));
+        }
+    }
+
+    fn show_takeover(&self, overview: &Overview) {
+        if self.reporter.format() != Format::Json {
+            self.reporter.flush();
+            print!("{}", show_takeover(overview));
         }
     }
 

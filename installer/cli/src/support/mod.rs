@@ -24,7 +24,7 @@ mod refusal;
 pub(crate) mod saved_plan;
 pub(crate) mod selection;
 pub(crate) mod source_args;
-mod ssh;
+pub(crate) mod ssh;
 pub(crate) mod strict;
 pub(crate) mod tunnel;
 pub(crate) mod volumes;

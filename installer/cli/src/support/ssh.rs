@@ -29,7 +29,29 @@ pub(crate) fn connector(cluster: &Cluster, ssh: &Ssh, args: &HostArgs) -> Result
     };
     let targets: BTreeMap<_, _> =
         cluster.hosts.iter().map(|host| (host.name.clone(), target(host))).collect();
-    let options = SshOptions {
+    let login = Login {
+        accept_new_host_keys: args.accept_new_host_keys,
+        ask_become_password: args.ask_become_password,
+        ask_password: args.ask_password,
+    };
+    SshConnector::new(options(targets, ssh, login)?).map_err(Failure::usage)
+}
+
+/// The command line's options for logging in.
+#[derive(Clone, Copy)]
+pub(crate) struct Login {
+    pub(crate) accept_new_host_keys: bool,
+    pub(crate) ask_become_password: bool,
+    pub(crate) ask_password: bool,
+}
+
+/// Collects the settings of connections, and prompts for the requested passwords.
+pub(crate) fn options(
+    targets: BTreeMap<model::HostName, Target>,
+    ssh: &Ssh,
+    args: Login,
+) -> Result<SshOptions, Failure> {
+    Ok(SshOptions {
         known_hosts: ssh.known_hosts.iter().map(|file| file.value.clone()).collect(),
         accept_new_host_keys: args.accept_new_host_keys,
         password: login_password(args)?,
@@ -45,11 +67,10 @@ pub(crate) fn connector(cluster: &Cluster, ssh: &Ssh, args: &HostArgs) -> Result
         },
         waits_as_configured: ssh.connect_timeout.is_none(),
         ..SshOptions::of_this_user(targets)
-    };
-    SshConnector::new(options).map_err(Failure::usage)
+    })
 }
 
-fn login_password(args: &HostArgs) -> Result<Option<SecretString>, Failure> {
+fn login_password(args: Login) -> Result<Option<SecretString>, Failure> {
     match args.ask_password {
         true => ask_secret("SSH password: ").map(Some),
         false => Ok(from_environment(LOGIN_PASSWORD)),
@@ -57,7 +78,7 @@ fn login_password(args: &HostArgs) -> Result<Option<SecretString>, Failure> {
 }
 
 /// Returns the sudo password from a prompt, the environment or the inventory's password file, in that order.
-fn become_password(ssh: &Ssh, args: &HostArgs) -> Result<Option<SecretString>, Failure> {
+fn become_password(ssh: &Ssh, args: Login) -> Result<Option<SecretString>, Failure> {
     if args.ask_become_password {
         return ask_secret("sudo password: ").map(Some);
     }

@@ -176,7 +176,7 @@ pub(super) fn parse_loose_bool(text: &str) -> Option<bool> {
 impl SettingKind {
     /// Parses `text` as an amount: a plain number, a duration in seconds or a size in bytes. Returns `None` if `text`
     /// is not valid for this type.
-    pub(crate) fn amount(self, text: &str) -> Option<f64> {
+    pub fn amount(self, text: &str) -> Option<f64> {
         let units: &[(&str, f64)] = match self {
             Self::Integer | Self::Milliseconds | Self::Number => return text.parse().ok(),
             Self::Duration => &[

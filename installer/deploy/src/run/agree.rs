@@ -13,6 +13,9 @@ pub trait Operator {
     /// Shows the warnings of checks; the run continues.
     fn warned(&self, findings: &[Finding]);
 
+    /// Shows what the run changes in programs that the tool did not install.
+    fn show_takeover(&self, _overview: &planner::overview::Overview) {}
+
     /// Shows the plans and asks for approval.
     ///
     /// # Errors

@@ -95,6 +95,9 @@ impl Run<'_> {
             return Ok(());
         }
         let findings = mission.check(self)?;
+        if mission.members() == super::Members::Changed {
+            self.show_takeover(operator);
+        }
         match mission.switches().leaves_hosts_out {
             true => self.leave_out(findings, operator)?,
             false => self.all_or_nothing(findings, operator)?,

@@ -7,7 +7,7 @@ use std::time::Duration;
 use model::{HostName, HostPath};
 use rayon::prelude::*;
 
-use super::{ConnectedHost, HostRun, Members, Mission, Run, RunError, RunOptions, in_pool};
+use super::{ConnectedHost, HostRun, Members, Mission, Run, RunError, RunOptions, in_pool, takeover};
 use crate::event::{Event, Events, Phase};
 use crate::host::{Host, HostError};
 use config::desired::DesiredHost;
@@ -52,6 +52,7 @@ fn connect<'a>(desired: &DesiredHost, options: &RunOptions<'a>) -> Result<Connec
         None => (host.facts(&query)?, None),
     };
     read_policy(host.as_mut(), &mut facts, desired)?;
+    takeover::read_running(host.as_mut(), &mut facts, desired)?;
     receive(&mut facts, desired, &options.events);
     Ok(ConnectedHost { host, facts, orphan })
 }
@@ -65,7 +66,8 @@ impl ConnectedHost<'_> {
         desired: &DesiredHost,
         events: &Events,
     ) -> Result<(), HostError> {
-        self.facts = self.host.facts(&query(desired))?;
+        let earlier = std::mem::replace(&mut self.facts, self.host.facts(&query(desired))?);
+        takeover::keep_running(&mut self.facts, &earlier);
         read_policy(self.host.as_mut(), &mut self.facts, desired)?;
         receive(&mut self.facts, desired, events);
         Ok(())

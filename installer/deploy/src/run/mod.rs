@@ -18,6 +18,7 @@ mod locks;
 mod mission;
 mod order;
 mod policy;
+mod takeover;
 mod task_path;
 mod unfinished;
 mod unknown;
@@ -373,6 +374,10 @@ impl<'a> Run<'a> {
 
 /// Runs `work` in a pool of at most `forks` threads. The pool has no more threads than `hosts`, because idle threads
 /// waste CPU time by spinning before they sleep.
-fn in_pool<T: Send>(forks: usize, hosts: usize, work: impl FnOnce() -> T + Send) -> Result<T, RunError> {
+pub(crate) fn in_pool<T: Send>(
+    forks: usize,
+    hosts: usize,
+    work: impl FnOnce() -> T + Send,
+) -> Result<T, RunError> {
     Ok(rayon::ThreadPoolBuilder::new().num_threads(forks.min(hosts).max(1)).build()?.install(work))
 }

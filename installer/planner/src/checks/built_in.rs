@@ -4,7 +4,7 @@ use super::Command::{self, Apply, Reboot, Reset, Restore, Rollback, Status, Veri
 use super::{
     Check, Input, Problem, clock, data_space, downgrade, firewall, flags, frameworks, host, identity, images,
     left_out, membership, mounts, moved_data, other_clusters, peers, policy, ports, remaining, restore,
-    secrets, security, source_address, tls, transaction, unit_files, update,
+    running_apps, secrets, security, source_address, tls, transaction, unit_files, update,
 };
 use facts::finding::{Finding, Level};
 
@@ -387,6 +387,16 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         judge: Judge::Facts(tls::revocation),
     },
     BuiltIn {
+        name: "takeover",
+        about: "the first run on a host changes no setting that a running application relies on",
+        looks_at: "the arguments and environment of the running programs, Mesos' flags, and Marathon's applications",
+        why: "an application could lose its user, its definition, its addresses, or the only agents that it may run on",
+        remedy: "add the inventory line that the check prints, or start from `init --import`",
+        level: Level::Failed,
+        commands: &[Apply],
+        judge: Judge::Answers(running_apps::takeover),
+    },
+    BuiltIn {
         name: "stray-flags",
         about: "flag directories, in which a program such as Mesos reads every file as a command-line \
              option, contain only files that the tool manages",
@@ -586,6 +596,11 @@ pub(super) const PARTS: &[Part] = &[
     Part { check: "left-members", commands: &[Restore], judge: Judge::Engine },
     Part { check: "left-hosts", commands: &[Rollback], judge: Judge::Engine },
     Part { check: "ip-pool", commands: &[Rollback], judge: Judge::Engine },
+    Part {
+        check: "marathon-framework",
+        commands: &[Apply],
+        judge: Judge::Answers(running_apps::changed_user),
+    },
     Part { check: "old-secrets", commands: &[Rollback], judge: Judge::Facts(secrets::old_in_record) },
     Part {
         check: "tls-revocation",

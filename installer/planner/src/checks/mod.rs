@@ -34,6 +34,7 @@ mod registry;
 mod remaining;
 mod requirements;
 mod restore;
+mod running_apps;
 mod secrets;
 mod security;
 mod source_address;

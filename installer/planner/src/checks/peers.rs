@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use super::{Input, Problem, Subject, firewall, membership, source_address, transaction};
+use super::{Input, Problem, Subject, firewall, membership, running_apps, source_address, transaction};
 use crate::plan::{Action, Step};
 use config::desired::{Opening, SystemSetting};
 use config::resolve::{Cluster, ClusterHost, Ensemble};
@@ -90,7 +90,8 @@ impl<'a> Surroundings<'a> {
         let routes = source_address::question(self.cluster, subject.host, targets);
         let ports = ports.into_iter().map(|(address, port)| Question::Connect { address, port });
         let removed = self.removed.get(&subject.host.name).into_iter().flatten().cloned();
-        names.chain(ports).chain(packages).chain(removed).chain(routes).collect()
+        let apps = running_apps::question(self.cluster, subject);
+        names.chain(ports).chain(packages).chain(removed).chain(routes).chain(apps).collect()
     }
 }
 

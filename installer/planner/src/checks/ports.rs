@@ -3,6 +3,7 @@
 use super::{Input, Problem, Subject};
 use config::desired::ManagedUnit;
 use config::roles::Protocol;
+use facts::running::Program;
 use facts::{Listener, problems};
 use model::PortRange;
 
@@ -37,7 +38,7 @@ fn of_host(input: &Input<'_>, subject: &Subject<'_>) -> Vec<Problem> {
 }
 
 /// Whether the listening socket belongs to `unit`. That is the case if its process is in the unit. A process in a
-/// container also counts, provided that an earlier run installed the unit.
+/// container also counts, provided that an earlier run installed the unit, or that the run takes over its container.
 fn is_ours(subject: &Subject<'_>, unit: &ManagedUnit, listener: &Listener) -> bool {
     let Some(process) = &listener.process else {
         // A process that started listening during the query may have no name. If the unit is running, assume that the
@@ -47,10 +48,22 @@ fn is_ours(subject: &Subject<'_>, unit: &ManagedUnit, listener: &Listener) -> bo
     };
     let Some(of) = process.unit.as_deref() else { return false };
     let is_container = !of.ends_with(".service") && !of.starts_with("session-") && !of.starts_with("init");
-    of == unit.name.as_str() || (is_container && subject.facts.is_ours(&unit.name))
+    let running = Program::of_unit(unit.name.as_str()).and_then(|it| subject.facts.running.services.get(&it));
+    // A container that another unit starts would come back and compete for the port.
+    let is_taken_over = running.is_some_and(|it| it.unit.is_none()) && subject.facts.is_running(&unit.name);
+    of == unit.name.as_str() || (is_container && (subject.facts.is_ours(&unit.name) || is_taken_over))
 }
 
 fn held(subject: &Subject<'_>, unit: &ManagedUnit, ports: PortRange, listener: &Listener) -> Problem {
+    if unit.role.as_str() == Program::CalicoNode.role()
+        && subject.facts.running.services.contains_key(&Program::CalicoNode)
+    {
+        return subject.exclude(
+            format!("the container calico-node uses port {}, and {} did not start it", listener.port, unit.name),
+            "Disable any unit that starts the container, and run `docker rm -f calico-node` just before `apply`. \
+             Calico's records stay.",
+        );
+    }
     let protocol = if listener.udp { "udp" } else { "tcp" };
     let (holder, remedy) = match &listener.process {
         Some(process) => {

@@ -8,3 +8,4 @@
 )]
 
 mod explain;
+mod takeover;

@@ -1,0 +1,58 @@
+//! Reads the programs that a run takes over, and shows what it changes in them.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::{Operator, Run};
+use crate::event::Event;
+use crate::host::{Host, HostError};
+use config::desired::DesiredHost;
+use facts::Facts;
+use facts::running::{Program, Running};
+use planner::overview::Overview;
+
+/// Whether the site may have started the program. An interrupted takeover has a receipt already.
+fn is_foreign(program: Program, facts: &Facts) -> bool {
+    facts.receipt.as_ref().is_none_or(|receipt| {
+        receipt.roles.iter().all(|role| role.as_str() != program.role())
+            || receipt.unconfirmed && receipt.found_units.iter().any(|unit| unit.as_str() == program.unit())
+    })
+}
+
+/// Fills [`Facts::running`]. A bare or installed host is not queried.
+pub(super) fn read_running(
+    host: &mut dyn Host,
+    facts: &mut Facts,
+    desired: &DesiredHost,
+) -> Result<(), HostError> {
+    let mut units = desired.units.iter().filter(|unit| facts.is_running(&unit.name));
+    let takes_over = units.any(|unit| {
+        let program = Program::of_unit(unit.name.as_str());
+        program.is_some_and(|program| unit.role.as_str() == program.role() && is_foreign(program, facts))
+    });
+    if takes_over {
+        let mut running = Running::read(|questions| host.ask(questions, Duration::ZERO))?;
+        running.services.retain(|program, _| is_foreign(*program, facts));
+        facts.running = Arc::new(running);
+    }
+    Ok(())
+}
+
+/// Copies what `earlier` knows about the programs that have not restarted since.
+pub(super) fn keep_running(facts: &mut Facts, earlier: &Facts) {
+    let started = |facts: &Facts, program: &Program| facts.units.get(program.unit()).map(|unit| unit.started);
+    let mut running = Running::clone(&earlier.running);
+    running.services.retain(|program, _| started(facts, program) == started(earlier, program));
+    facts.running = Arc::new(running);
+}
+
+impl Run<'_> {
+    pub(super) fn show_takeover(&self, operator: &impl Operator) {
+        if !self.has_changed
+            && let Some(overview) = Overview::of(&self.input())
+        {
+            operator.show_takeover(&overview);
+            self.events().send(Event::Takeover(overview));
+        }
+    }
+}

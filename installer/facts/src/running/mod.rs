@@ -1,0 +1,130 @@
+//! The cluster's programs as they run on a host, whoever installed them.
+//!
+//! Reading them takes two round trips: the processes show where the services listen, and the services report the rest.
+
+mod calico;
+mod mesos;
+mod processes;
+mod program;
+mod settings;
+
+pub use calico::{Calico, Pool};
+pub use mesos::{Peer, Task};
+pub use program::Program;
+pub use settings::{Settings, assignments, settings};
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+
+use crate::{Answer, HttpRequest, Question};
+use model::UnitName;
+use model::diagnostic::Explanation;
+
+/// What runs on a host. It contains no passwords.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Running {
+    /// The kernel's host name.
+    pub hostname: String,
+    /// The addresses of the host's interfaces.
+    pub addresses: Vec<Ipv4Addr>,
+    /// The first name of each address in a master's `/etc/hosts`.
+    pub names: BTreeMap<Ipv4Addr, model::HostName>,
+    pub services: BTreeMap<Program, Service>,
+    /// The tasks of the host's agent.
+    pub tasks: Vec<Task>,
+    /// The other hosts that the host's master or etcd knows.
+    pub peers: Vec<Peer>,
+    /// Calico's records, if the host runs etcd.
+    pub calico: Option<Calico>,
+    /// What could not be read, with the cause.
+    pub unread: Vec<String>,
+}
+
+/// A running program.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Service {
+    /// The unit of the process; `None` for a container.
+    pub unit: Option<UnitName>,
+    /// The settings that the program was started with.
+    pub settings: Settings,
+    /// The settings that the program reports, including its defaults.
+    pub effective: Settings,
+    /// Known only for Mesos and Docker.
+    pub version: Option<model::Version>,
+    /// Whether the program is a stub of the release `lab`.
+    pub is_stub: bool,
+    /// The program's package. Known only for Docker.
+    pub package: Option<model::PackageName>,
+}
+
+impl Service {
+    pub fn value(&self, setting: &str) -> Option<&str> {
+        self.settings.get(setting).or_else(|| self.effective.get(setting)).map(String::as_str)
+    }
+}
+
+/// Adds the body of a response to what is known.
+type Reader = fn(&mut Running, &str) -> Option<()>;
+
+impl Running {
+    /// Reads a host. `ask` runs queries there.
+    ///
+    /// # Errors
+    /// `ask` failed. Invalid responses are in [`Running::unread`] instead.
+    pub fn read<E>(mut ask: impl FnMut(&[Question]) -> Result<Vec<Answer>, E>) -> Result<Self, E> {
+        let answer = ask(&[processes::question()])?.pop().unwrap_or(Answer::Nothing);
+        let mut running = processes::parse(&answer).unwrap_or_else(|cause| Self {
+            unread: vec![format!("cannot list the processes: {}", cause.message)],
+            ..Self::default()
+        });
+        let requests = running.requests();
+        if requests.is_empty() {
+            return Ok(running);
+        }
+        let questions =
+            Vec::from_iter(requests.iter().map(|(_, request, _)| Question::Http(request.clone())));
+        for ((program, request, reader), answer) in requests.into_iter().zip(ask(&questions)?) {
+            let body = if calico::is_missing_key(&answer) { Ok("{}".to_owned()) } else { answer.body() };
+            let invalid = || Explanation::from("an invalid response");
+            if let Err(cause) = body.and_then(|body| reader(&mut running, &body).ok_or_else(invalid)) {
+                let HttpRequest { address, port, .. } = request;
+                running.unread.push(format!("cannot query {program} at {address}:{port}: {}", cause.message));
+            }
+        }
+        running.unread.dedup();
+        Ok(running)
+    }
+
+    /// The hosts that the services know or are configured to use.
+    pub fn other_hosts(&self) -> Vec<Peer> {
+        let settings = self.services.values().flat_map(|service| &service.settings);
+        let lists = settings.filter(|(name, _)| {
+            ["zk", "master", "cluster-store", "$ETCD_AUTHORITY"].contains(&name.as_str())
+                || name.starts_with("server.")
+        });
+        let configured = lists.flat_map(|(_, list)| list.split(',')).filter_map(|place| Peer::new(place, ""));
+        let all = BTreeSet::from_iter(configured.chain(self.peers.iter().cloned()));
+        let with_name = |Peer { address, name }: Peer| {
+            let listed = address.as_str().parse().ok().and_then(|address| self.names.get(&address));
+            Peer { name: name.or_else(|| listed.cloned()), address }
+        };
+        all.into_iter().filter(|peer| peer.address.as_str() != "localhost").map(with_name).collect()
+    }
+
+    fn requests(&self) -> Vec<(Program, HttpRequest, Reader)> {
+        let mut requests = Vec::new();
+        for (&program, service) in &self.services {
+            let ((address, port), readers) = match program {
+                Program::MesosMaster => (mesos::endpoint(service, 5050), mesos::MASTER),
+                Program::MesosAgent => (mesos::endpoint(service, 5051), mesos::AGENT),
+                Program::Etcd => (calico::endpoint(service), calico::ETCD),
+                _ => continue,
+            };
+            let address = address.filter(|address| !address.is_unspecified()).unwrap_or(Ipv4Addr::LOCALHOST);
+            for (path, reader) in readers {
+                requests.push((program, HttpRequest::get(address, port, *path), *reader));
+            }
+        }
+        requests
+    }
+}

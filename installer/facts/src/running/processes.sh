@@ -1,0 +1,64 @@
+# shellcheck shell=bash
+# Prints the cluster's programs that run as services, as lines `KIND BASE64`. A line `unit` starts each process.
+
+# item KIND: prints up to 256 KiB of its input.
+item() { echo "$1 $(head -c 262144 | base64 -w0)"; }
+
+# is_service PID: sets $unit. Tasks and users can run the same programs, so only a unit's main process counts, or its child if the
+# main process is a start script.
+is_service() {
+    local line main
+    unit=''
+    while read -r line; do
+        [[ ! $line =~ ^[0-9]+:(name=systemd)?:.*/system\.slice/(.*/)?([^/]+\.service)$ ]] || unit=${BASH_REMATCH[3]}
+    done <"/proc/$1/cgroup"
+    [ -n "$unit" ] && main=$(systemctl show -p MainPID -- "$unit") || return
+    main=${main#*=}
+    [ "$main" != "$1" ] || return 0
+    [[ /proc/$main/exe -ef /bin/sh || /proc/$main/exe -ef /bin/bash ]] && grep -qx "PPid:.$main" "/proc/$1/status"
+}
+
+# zookeeper PID FILE
+zookeeper() (
+    cd "/proc/$1/cwd" && [ -f "$2" ] || exit
+    directory=$(sed -n 's/^ *dataDir *= *\([^[:space:]]*\).*/\1/p' "$2")
+    { cat "$2" && echo && sed -n '1s/^[0-9]\+$/myid=&/p' "$directory/myid"; } | item configuration
+)
+
+# docker_daemon PID
+docker_daemon() {
+    local program name
+    program=$(readlink "/proc/$1/exe")
+    rpm -qf --qf '%{NAME}=%{VERSION}\n' "${program% (deleted)}" /usr/bin/dockerd | item package
+    for name in calico-node calico-libnetwork; do
+        curl -s -m 8 --noproxy '*' --unix-socket /var/run/docker.sock "http://docker/containers/$name/json" | item "$name"
+    done
+}
+
+# connections PID: the remote ends of its connections. Masters list each other nowhere, but their replicas are connected.
+connections() {
+    find "/proc/$1/fd" -lname 'socket:*' -printf '%l\n' |
+        awk 'NF == 1 { own[$1]; next } $4 == "01" && ("socket:[" $10 "]") in own { print $3 }' - /proc/net/tcp | item connections
+}
+
+item hostname </proc/sys/kernel/hostname
+item hosts </etc/hosts
+systemctl show-environment | item environment
+ip -o -4 addr show | item addresses
+programs='(^|/)(mesos-(master|slave|agent)|etcd|dockerd(-current)?|marathon[^/]*)$|^(daemon|mesosphere\.marathon\.Main)$|^org\.apache\.zookeeper\.server\.'
+# shellcheck disable=SC2013 # the paths contain no spaces
+for file in $(grep -lszE "$programs" /proc/[0-9]*/cmdline); do
+    pid=${file//[!0-9]/} words=()
+    is_service "$pid" || continue
+    while IFS= read -r -d '' word; do words+=("$word"); done <"$file"
+    echo "$unit" | item unit
+    item arguments <"$file"
+    item environment <"/proc/$pid/environ"
+    readlink "/proc/$pid/cwd" | item directory
+    case "${words[*]} " in
+    *' org.apache.zookeeper.server.'*) zookeeper "$pid" "${words[${#words[@]} - 1]}" ;;
+    *'mesos-master '*) connections "$pid" ;;
+    *dockerd* | *docker*' daemon '*) docker_daemon "$pid" ;;
+    esac
+done
+echo end

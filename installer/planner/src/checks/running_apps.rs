@@ -1,0 +1,125 @@
+//! Finds the running applications that a changed setting would stop.
+
+use super::{Input, Problem, Subject, at};
+use crate::takeover::{Difference, Line, differences};
+use apps::Reliance;
+use apps::view::{App, apps_question};
+use config::resolve::Cluster;
+use facts::finding::Level;
+use facts::running::Program;
+use facts::{Answer, HttpRequest, Question};
+use model::diagnostic::few;
+
+const USER_FILE: &str = "/etc/marathon/conf/mesos_user";
+
+/// The request for Marathon's applications, if a change on the host can affect any. The host sends it itself, because
+/// `--limit` may exclude Marathon's.
+pub(super) fn question(cluster: &Cluster, subject: &Subject<'_>) -> Option<Question> {
+    let is_risky =
+        differences(subject.desired, subject.facts).iter().any(|it| reliance(it, subject).is_some());
+    if !is_risky && new_user(subject).is_none() {
+        return None;
+    }
+    apps_question(subject.host).or_else(|| {
+        let marathon = cluster.with_role("marathon").next()?;
+        let Question::Http(request) = apps_question(marathon)? else { return None };
+        Some(Question::Http(HttpRequest { address: marathon.address.to_string(), ..request }))
+    })
+}
+
+fn applications(
+    cluster: &Cluster,
+    subject: &Subject<'_>,
+    answers: &[(Question, Answer)],
+) -> Option<Vec<App>> {
+    let Some(question) = question(cluster, subject) else { return Some(Vec::new()) };
+    App::list(&answers.iter().find(|(asked, _)| *asked == question)?.1)
+}
+
+fn reliance<'a>(difference: &'a Difference, subject: &Subject<'a>) -> Option<Reliance<'a>> {
+    let agent = subject.facts.running.services.get(&Program::MesosAgent).and_then(|it| it.value("hostname"));
+    let field = |field: &'a str| Some(Reliance::Field { agent: agent?, host: subject.host, field });
+    let running = difference.running.as_deref();
+    Some(match (difference.program, difference.setting.as_str()) {
+        (Program::ZooKeeper, "dataDir" | "dataLogDir") => Reliance::Definitions,
+        (Program::Etcd, "ETCD_DATA_DIR" | "ETCD_WAL_DIR") => Reliance::Addresses,
+        (Program::CalicoNode, "$HOSTNAME") if running.is_some() => Reliance::Addresses,
+        (Program::Marathon, "zk") if difference.moves_znode() => Reliance::Definitions,
+        (Program::Marathon, "mesos_role") => Reliance::Volumes,
+        (Program::Marathon, "mesos_user") if difference.planned.as_deref() != Some("root") => {
+            Reliance::DefaultUser
+        }
+        (Program::Marathon, "env_vars_prefix") => Reliance::VariablePrefix(running.unwrap_or_default()),
+        (Program::MesosAgent, "containerizers") if difference.is_lost() => Reliance::Docker { agent: agent? },
+        (Program::MesosAgent, "hostname") => field("hostname")?,
+        (Program::MesosAgent, setting) => field(setting.strip_prefix("attributes/")?)?,
+        _ => return None,
+    })
+}
+
+pub(super) fn takeover(input: &Input<'_>) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for (subject, answers) in input.asked() {
+        problems.extend(subject.facts.running.unread.iter().map(|cause| {
+            let seen = format!("the list of changed settings is incomplete: {cause}");
+            subject.warn(seen, "Compare the plan's files with the host's own settings.")
+        }));
+        let apps = applications(input.cluster, subject, answers);
+        for difference in differences(subject.desired, subject.facts) {
+            problems.extend(stopped(input.cluster, subject, &difference, apps.as_deref()));
+        }
+    }
+    problems
+}
+
+fn stopped(
+    cluster: &Cluster,
+    subject: &Subject<'_>,
+    difference: &Difference,
+    apps: Option<&[App]>,
+) -> Option<Problem> {
+    let reliance = reliance(difference, subject)?;
+    let change = format!("the change of {}'s {difference}", difference.program);
+    let keep = match Line::keeping(difference, subject.host, &cluster.roles) {
+        Some(line) => format!("Keep the running value with `{line}`"),
+        None => "Make the inventory match the running value".to_owned(),
+    };
+    let Some(apps) = apps else {
+        let seen = format!("Marathon does not list its applications, and {change} may stop some");
+        return Some(subject.warn(seen, format!("{keep}, unless no application relies on it.")));
+    };
+    let stopped = reliance.applications(apps, cluster);
+    (!stopped.is_empty()).then(|| {
+        let remedy = format!("{keep}. If the applications work without it, pass `--skip-check takeover`.");
+        subject.problem(Level::Failed, format!("{change} would stop {}", few(stopped)), remedy)
+    })
+}
+
+/// The planned `mesos_user` of a running Marathon, if it has another one now.
+fn new_user<'a>(subject: &Subject<'a>) -> Option<&'a str> {
+    let unit = subject.desired.units.iter().find(|unit| unit.role.as_str() == Program::Marathon.role())?;
+    let file = at(&subject.desired.files, USER_FILE);
+    let planned = file.map_or("root", |file| file.content.trim());
+    let changes =
+        match (subject.facts.running.services.get(&Program::Marathon), at(&subject.facts.files, USER_FILE)) {
+            (Some(marathon), _) => marathon.value("mesos_user").unwrap_or("root") != planned,
+            (None, Some(now)) => now.digest != Some(model::Digest::of(format!("{planned}\n"))),
+            (None, None) => planned != "root",
+        };
+    (changes && subject.facts.is_running(&unit.name)).then_some(planned)
+}
+
+pub(super) fn changed_user(input: &Input<'_>) -> Vec<Problem> {
+    let problem = input.asked().find_map(|(subject, answers)| {
+        let (user, apps) = (new_user(subject)?, applications(input.cluster, subject, answers)?);
+        let affected = Reliance::DefaultUser.applications(&apps, input.cluster);
+        (!affected.is_empty()).then(|| {
+            subject.warn(
+                format!("`mesos_user` changes, so new tasks of these applications will run as `{user}`: {}", affected.join(", ")),
+                "Set `user` in each application that needs its present user. An agent keeps the old default until \
+                 it has no task of Marathon left.",
+            )
+        })
+    });
+    Vec::from_iter(problem)
+}

@@ -1,0 +1,83 @@
+//! Decides which running settings an import keeps, and reports those that it cannot.
+
+use super::site::SiteHost;
+use crate::takeover::{Difference, Line};
+use config::desired::DesiredHost;
+use config::resolve::ClusterHost;
+use config::roles::Catalogue;
+use facts::redact;
+use facts::running::Program;
+use model::Version;
+
+/// What the tool must know about programs that stay the site's, each with the value that it would assume.
+const OF_SITE: [(Program, &str, &str); 7] = [
+    (Program::MesosMaster, "port", "5050"),
+    (Program::Marathon, "http_port", "8080"),
+    (Program::Marathon, "framework_name", "marathon"),
+    (Program::Marathon, "mesos_role", "*"),
+    (Program::MesosAgent, "port", "5051"),
+    (Program::MesosAgent, "hostname", "{host}"),
+    (Program::MesosAgent, "docker", "docker"),
+];
+
+/// The lines for the programs that `desired` takes over.
+pub(super) fn kept(
+    found: &SiteHost,
+    host: &ClusterHost,
+    desired: &DesiredHost,
+    roles: &Catalogue,
+) -> Vec<Line> {
+    let line = |difference: &Difference| {
+        let line = Line::keeping(difference, host, roles)?;
+        // Where the site has set no flag, a role's safer default applies. The plan lists it.
+        let is_tuning = !difference.is_given && line.entry.is_some();
+        (!is_tuning && !["cluster", "containerizers"].contains(&line.key.as_str())).then_some(line)
+    };
+    let mut lines = Vec::from_iter(Difference::all(desired, &found.running).iter().filter_map(line));
+    lines.extend(temporary_work_dir(found, host).map(|_| Line::new("mesos_agent_allow_tmp_work_dir", true)));
+    lines
+}
+
+/// The lines for the programs that `--calico-only` leaves to the site.
+pub(super) fn of_site(found: &SiteHost, host: &ClusterHost, roles: &Catalogue) -> Vec<Line> {
+    let line = |(program, setting, assumed): (Program, &str, &str)| {
+        let value = found.value(program, setting).filter(|_| host.has(&format!("site-{program}")))?;
+        let line = |value: &str| Line::of_setting(program, setting, value, host, roles);
+        line(value).filter(|own| Some(own) != line(assumed).as_ref())
+    };
+    // Only later versions reject the two networks that Mesos passes.
+    let docker = found.running.services.get(&Program::Docker).and_then(|docker| docker.version.as_ref());
+    let is_old = docker.zip("19.03".parse::<Version>().ok()).is_some_and(|(own, first)| *own < first);
+    let wrapper =
+        (is_old && host.has("site-mesos-agent")).then(|| Line::new("site_agent_docker_wrapper", false));
+    OF_SITE.into_iter().filter_map(line).chain(wrapper).collect()
+}
+
+fn temporary_work_dir<'a>(found: &'a SiteHost, host: &ClusterHost) -> Option<&'a str> {
+    let directory = found.value(Program::MesosAgent, "work_dir").filter(|_| host.has("mesos-agent"))?;
+    ["/tmp/", "/var/tmp/"].iter().any(|base| directory.starts_with(base)).then_some(directory)
+}
+
+/// What the operator must know about a host, given its state in the finished inventory.
+pub(super) fn warnings(found: &SiteHost, host: &ClusterHost, desired: &DesiredHost) -> Vec<String> {
+    let lost = Difference::all(desired, &found.running).into_iter().filter(Difference::is_lost);
+    let lost = lost.map(|Difference { program, setting, running, .. }| match running.unwrap_or_default() {
+        value if value.contains(redact::MARK) => {
+            format!(
+                "{program}'s `{setting}` has a credential, which you must supply: see docs/credentials.md"
+            )
+        }
+        value => format!("the inventory cannot express {program}'s `{setting}`, which is `{value:.200}`"),
+    });
+    let temporary = temporary_work_dir(found, host).map(|directory| {
+        format!(
+            "the agent keeps its work directory {directory}, where the system may delete its ID and volumes"
+        )
+    });
+    let other_units = found.running.services.iter().filter_map(|(program, service)| {
+        let unit = service.unit.as_ref().filter(|unit| unit.as_str() != program.unit())?;
+        let is_managed = desired.units.iter().any(|own| own.name.as_str() == program.unit());
+        is_managed.then(|| format!("{program} runs in {unit}, but the tool manages only {}", program.unit()))
+    });
+    lost.chain(temporary).chain(other_units).collect()
+}

@@ -1,0 +1,71 @@
+//! The hosts of a running cluster, as they were read.
+
+use std::net::Ipv4Addr;
+
+use facts::running::{Program, Running, Service};
+use model::HostName;
+use model::diagnostic::Explanation;
+
+#[derive(Debug, Clone, Default)]
+pub struct Site {
+    /// The first host is the one that the operator gave.
+    pub hosts: Vec<SiteHost>,
+    /// Why each of the other hosts could not be read.
+    pub unread: Vec<Explanation>,
+}
+
+#[derive(Debug, Clone)]
+pub struct SiteHost {
+    pub name: HostName,
+    pub address: Ipv4Addr,
+    /// The name or address that SSH used, if it is neither of the above.
+    pub(super) ssh_address: Option<String>,
+    pub(super) running: Running,
+}
+
+impl SiteHost {
+    /// # Errors
+    /// The host has no usable name or address.
+    pub fn new(running: Running, reached_at: &str) -> Result<Self, Explanation> {
+        let Ok(name) = running.hostname.parse::<HostName>() else {
+            let invalid = || format!("`{}` is not a valid host name", running.hostname);
+            return Err(running.unread.first().map_or_else(invalid, String::clone).into());
+        };
+        let announced = running.services.values().filter_map(|service| service.effective.get("ip"));
+        let known = announced.map(String::as_str).chain([reached_at]).filter_map(|text| text.parse().ok());
+        let address = known.chain(running.addresses.iter().copied()).find(|it: &Ipv4Addr| !it.is_loopback());
+        let address = address.ok_or("the host has no IPv4 address")?;
+        let is_other = reached_at != name.as_str() && reached_at != address.to_string();
+        Ok(Self { name, address, ssh_address: is_other.then(|| reached_at.to_owned()), running })
+    }
+
+    pub(super) fn runs(&self, program: Program) -> bool {
+        self.running.services.contains_key(&program)
+    }
+
+    pub(super) fn value(&self, program: Program, setting: &str) -> Option<&str> {
+        self.running.services.get(&program)?.value(setting)
+    }
+}
+
+impl Site {
+    /// Adds a host, unless it has been read at another of its addresses.
+    ///
+    /// # Errors
+    /// Another host has the same name.
+    pub fn add(&mut self, host: SiteHost) -> Result<(), Explanation> {
+        match self.hosts.iter().find(|other| other.name == host.name) {
+            None => self.hosts.push(host),
+            Some(other) if other.running.addresses == host.running.addresses => {}
+            Some(other) => {
+                let message = format!("{} also has the host name `{}`", other.address, host.name);
+                return Err(Explanation::new(message, "Give each host its own name with `hostnamectl`."));
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn services(&self, program: Program) -> impl Iterator<Item = &Service> {
+        self.hosts.iter().filter_map(move |host| host.running.services.get(&program))
+    }
+}

@@ -1,0 +1,117 @@
+//! The overview at the start of a plan that takes over running programs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::checks::{Input, Subject};
+use crate::plan::{HostPlan, Interruption};
+use crate::takeover::{Line, differences, pool_lines};
+use config::resolve::Cluster;
+use facts::running::Program;
+use model::HostName;
+use model::diagnostic::commas;
+
+/// What a run changes in programs that the tool did not install.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Overview {
+    /// The settings that change, without passwords.
+    pub settings: Vec<SettingChange>,
+    /// The IDs of the tasks that will restart, by host.
+    pub restarted_tasks: BTreeMap<HostName, BTreeSet<String>>,
+    /// Each change that `reset` cannot undo, with its hosts.
+    pub irreversible: BTreeMap<String, Vec<HostName>>,
+}
+
+/// A setting that changes in the same way on some hosts.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+pub struct SettingChange {
+    /// The program's role.
+    pub program: String,
+    /// The name of a flag, or `$NAME` for another environment variable.
+    pub setting: String,
+    /// The running value; null for the program's default.
+    pub running: Option<String>,
+    /// The planned value; null for the program's default.
+    pub planned: Option<String>,
+    /// The inventory lines that keep the running value; empty if none can.
+    pub keep: Vec<String>,
+    /// The hosts.
+    pub hosts: Vec<HostName>,
+}
+
+impl Overview {
+    /// Returns `None` if the run takes over nothing.
+    pub fn of(input: &Input<'_>) -> Option<Self> {
+        let mut used =
+            input.hosts.iter().filter(|subject| !subject.facts.running.services.is_empty()).peekable();
+        used.peek()?;
+        let mut settings: BTreeMap<SettingChange, Vec<HostName>> = BTreeMap::new();
+        let mut irreversible: BTreeMap<String, Vec<HostName>> = BTreeMap::new();
+        let mut restarted_tasks = BTreeMap::new();
+        for subject in used {
+            let host = &subject.host.name;
+            for change in changes(input.cluster, subject).chain(pool_change(input.cluster, subject)) {
+                settings.entry(change).or_default().push(host.clone());
+            }
+            let Ok(plan) = subject.plan else { continue };
+            restarted_tasks.insert(host.clone(), killed_tasks(input.cluster, subject, plan));
+            for change in Vec::<String>::new() {
+                irreversible.entry(change).or_default().push(host.clone());
+            }
+        }
+        restarted_tasks.retain(|_, tasks| !tasks.is_empty());
+        let settings =
+            settings.into_iter().map(|(change, hosts)| SettingChange { hosts, ..change }).collect();
+        Some(Self { settings, restarted_tasks, irreversible })
+    }
+}
+
+fn changes(cluster: &Cluster, subject: &Subject<'_>) -> impl Iterator<Item = SettingChange> {
+    let address = subject.host.address.to_string();
+    // Otherwise a setting with the host's own address would take one row for each host.
+    let general = move |value: String| match value.strip_prefix(&address) {
+        Some(rest) if rest.is_empty() || rest.starts_with(':') => format!("{{address}}{rest}"),
+        _ if value == subject.host.name.as_str() => "{host}".to_owned(),
+        _ => value.replace(&format!("//{address}:"), "//{address}:"),
+    };
+    differences(subject.desired, subject.facts).into_iter().map(move |difference| SettingChange {
+        keep: Vec::from_iter(
+            Line::keeping(&difference, subject.host, &cluster.roles).map(|line| line.to_string()),
+        ),
+        program: difference.program.to_string(),
+        setting: difference.setting,
+        running: difference.running.map(&general),
+        planned: difference.planned.map(&general),
+        hosts: Vec::new(),
+    })
+}
+
+fn pool_change(cluster: &Cluster, subject: &Subject<'_>) -> Option<SettingChange> {
+    let pools = &subject.facts.running.calico.as_ref()?.pools;
+    let vars = &cluster.with_role(Program::CalicoNode.role()).next()?.vars;
+    let planned = facts::running::Pool {
+        network: vars.get("ip_pool")?.as_str()?.parse().ok()?,
+        ipip: vars.get("ip_pool_ipip")?.as_bool()?,
+        nat_outgoing: vars.get("ip_pool_nat_outgoing")?.as_bool()?,
+    };
+    let kept = pools.iter().find(|pool| pool.network == planned.network).or(pools.first())?;
+    (*kept != planned).then(|| SettingChange {
+        program: Program::CalicoNode.to_string(),
+        setting: "pool".to_owned(),
+        running: Some(commas(pools)),
+        planned: Some(planned.to_string()),
+        keep: pool_lines(*kept).iter().map(Line::to_string).collect(),
+        hosts: Vec::new(),
+    })
+}
+
+fn killed_tasks(cluster: &Cluster, subject: &Subject<'_>, plan: &HostPlan) -> BTreeSet<String> {
+    let Some(interruption) = Interruption::of(plan, cluster, subject.desired, subject.facts) else {
+        return BTreeSet::new();
+    };
+    let tasks = subject.facts.running.tasks.iter();
+    let killed = tasks.filter(|task| interruption.kills(&task.executor, task.is_checkpointed));
+    killed.map(|task| task.id.clone()).collect()
+}

@@ -1,0 +1,87 @@
+//! `init --import`.
+
+use std::collections::BTreeSet;
+
+use super::{MASTER, imported, read, site};
+use data::Data;
+use planner::import::{Options, import};
+
+#[test]
+fn a_master_leads_to_all_hosts_by_their_names() {
+    let peers = read(MASTER).other_hosts();
+    let named = BTreeSet::from_iter(
+        peers.iter().filter_map(|it| Some((it.name.as_ref()?.as_str(), it.address.as_str()))),
+    );
+    assert_eq!(named, [("agent-1", "10.0.0.11"), ("agent-2", "10.0.0.12"), ("master-1", "10.0.0.1")].into());
+}
+
+#[test]
+fn the_inventory_keeps_what_runs() {
+    insta::assert_snapshot!(imported(&site(&[]), false).text);
+}
+
+#[test]
+fn calico_only_adds_etcd_and_leaves_mesos_to_the_site() {
+    let without_calico = [("/usr/bin/etcd", "/usr/bin/other"), ("Running", "Stopped")];
+    insta::assert_snapshot!(imported(&site(&without_calico), true).text);
+}
+
+#[test]
+fn credentials_are_listed_without_their_values() {
+    let site = site(&[
+        ("MARATHON_ENV_VARS_PREFIX=SITE_", "MESOSPHERE_HTTP_CREDENTIALS=ops:hunter2"),
+        (r"--event_subscriber\u0000http_callback", r"--ssl_keystore_password\u0000hunter2"),
+        ("zk://localhost", "zk://ops:hunter2@localhost"),
+        ("-Xmx400m", "-Djavax.net.ssl.keyStorePassword=hunter2"),
+        ("MESOS_GC_DELAY=2days", "https_proxy=http://ops:hunter2@proxy"),
+    ]);
+    assert!(!format!("{site:?}").contains("hunter2"));
+    let text = imported(&site, false).text;
+    for setting in
+        ["$MESOSPHERE_HTTP_CREDENTIALS", "ssl_keystore_password", "zk", "$JAVA_OPTS", "$https_proxy"]
+    {
+        assert!(text.contains(&format!("`{setting}` has a credential")), "{setting}: {text}");
+    }
+    assert!(!text.contains("redacted"), "{text}");
+}
+
+#[test]
+fn text_stays_text_and_invalid_settings_become_warnings() {
+    let edits = [
+        ("SITE_", r#"a\" # \\ é"#),
+        ("offer_timeout=5mins", r"offer_timeout=5\n[[hosts]]\u001b"),
+        ("--gc_delay", "--no_such_flag"),
+    ];
+    let text = imported(&site(&edits), false).text;
+    let (cluster, _) = testkit::fixtures::resolve(&text, &Data::built_in());
+    assert_eq!(cluster.hosts[0].vars.get("marathon_options").unwrap()["env_vars_prefix"], r#"a" # \ é"#);
+    assert!(cluster.hosts.len() == 3 && !text.contains('\u{1b}'));
+    for lost in ["mesos-master's `offer_timeout`", "mesos-agent's `no_such_flag`"] {
+        assert!(text.contains(&format!("cannot express {lost}")), "{text}");
+    }
+}
+
+#[test]
+fn unread_hosts_and_missing_masters_are_errors() {
+    let mut site = site(&[("--quorum=1", "--quorum=2")]);
+    site.unread.push("cannot read agent-3: timeout".into());
+    let imported = imported(&site, false);
+    assert_eq!(imported.errors.len(), 2, "{imported:?}");
+    assert!(imported.text.contains("# Error: cannot read agent-3: timeout\n# Error: masters are missing"));
+}
+
+#[test]
+fn the_release_follows_the_version_of_mesos() {
+    let with = |version: &str, calico_only: bool| {
+        import(
+            &site(&[("0.28.2", version)]),
+            &Options { calico_only, ..Options::default() },
+            &Data::built_in(),
+        )
+    };
+    assert!(with("0.27.0", false).unwrap().text.contains("release = \"0.27\""));
+    assert!(with("1.0.1", true).unwrap().text.contains("release = \"0.28\""));
+    for version in ["0.25.0", "0.28.3", "1.0.1"] {
+        assert!(with(version, false).unwrap_err().message.starts_with("cannot take over Mesos"));
+    }
+}

@@ -1,0 +1,119 @@
+//! The overview and the checks of a takeover.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, LazyLock};
+
+use super::{Edits, HOSTS, MASTER, answer, edited, imported, read, site};
+use data::Data;
+use facts::running::Program;
+use facts::{Facts, UnitFacts};
+use planner::checks::{self, Command, Input, Subject, Surroundings};
+use planner::overview::Overview;
+use planner::takeover::differences;
+
+static INVENTORY: LazyLock<String> = LazyLock::new(|| imported(&site(&[]), false).text);
+
+/// Plans the imported inventory with `edits`, after `change` to each host's facts.
+fn planned<T>(edits: Edits<'_>, change: fn(&mut Facts), inspect: impl Fn(&Input<'_>) -> T) -> T {
+    let (text, data) = (edited(&INVENTORY, edits), Data::built_in());
+    let (cluster, _) = testkit::fixtures::resolve(&text, &data);
+    let desired = testkit::fixtures::rendered(&text, &data).unwrap();
+    let packages = testkit::fixtures::packages(&desired);
+    let facts = HOSTS.map(|recording| {
+        let running = read(recording);
+        let unit = |program: &Program| (program.unit().parse().unwrap(), UnitFacts::running());
+        let units = running.services.keys().map(unit).collect();
+        let mut facts = Facts { units, running: Arc::new(running), ..Facts::of_bare_host() };
+        change(&mut facts);
+        facts
+    });
+    let plans = [0, 1, 2].map(|at| planner::plan::plan(&desired[at], &facts[at], Some(&packages)));
+    let subjects = [0, 1, 2].map(|at| Subject {
+        host: &cluster.hosts[at],
+        desired: &desired[at],
+        facts: &facts[at],
+        plan: plans[at].as_ref(),
+        packages: Some(&packages),
+        answers: None,
+    });
+    let (surroundings, master) =
+        (Surroundings::new(&cluster, &[].into()), serde_json::from_str(MASTER).unwrap());
+    let answers = subjects.map(|subject| {
+        Vec::from_iter(
+            surroundings.questions(&subject).iter().map(|asked| (asked.clone(), answer(&master, asked))),
+        )
+    });
+    let hosts = [0, 1, 2].map(|at| Subject { answers: Some(&answers[at]), ..subjects[at] });
+    inspect(&Input { cluster: &cluster, hosts: hosts.into(), missing: Vec::new() })
+}
+
+fn problems(input: &Input<'_>, check: &str) -> String {
+    let findings = checks::run(input, Command::Apply, &BTreeSet::new()).into_iter();
+    let problems = findings.filter(|finding| finding.name == check && !finding.ok);
+    problems.map(|it| format!("{:?}: {} | {}\n", it.level, it.seen, it.remedy.unwrap())).collect()
+}
+
+const NOBODY: (&str, &str) = ("[vars]", "[vars]\nmarathon_options.mesos_user = \"nobody\"");
+
+#[test]
+fn the_imported_inventory_loses_nothing() {
+    planned(
+        &[],
+        |_| {},
+        |input| {
+            let all = input.hosts.iter().flat_map(|subject| differences(subject.desired, subject.facts));
+            assert_eq!(Vec::from_iter(all.filter(|difference| difference.is_lost())), []);
+            assert_eq!(problems(input, "takeover"), "");
+        },
+    );
+}
+
+#[test]
+fn harmless_changes_are_only_listed_and_equal_hosts_share_a_row() {
+    let edits = [
+        ("mesos_agent_isolation", "#"),
+        ("mesos_agent_flags.gc_delay", "#"),
+        ("ip_pool", "#"),
+        ("\"a\"", "\"c\""),
+    ];
+    let overview = planned(
+        &edits,
+        |_| {},
+        |input| {
+            assert_eq!(problems(input, "takeover"), "");
+            Overview::of(input).unwrap()
+        },
+    );
+    let rows = overview.settings.iter().map(|row| serde_json::to_string(row).unwrap() + "\n");
+    insta::assert_snapshot!(String::from_iter(rows));
+    assert!(overview.restarted_tasks["agent-1"].iter().any(|task| task.starts_with("pinned.")));
+}
+
+#[test]
+fn a_change_that_stops_an_application_is_refused() {
+    let edits = [
+        NOBODY,
+        ("[vars]", "[vars]\nmarathon_zk_path = \"/other\"\netcd_data_dir = \"/srv/etcd\""),
+        ("vars.mesos_agent_hostname", "#"),
+        ("attributes.rack = \"b\"", ""),
+        ("marathon_options.env_vars_prefix", "#"),
+        ("marathon_options.mesos_role", "#"),
+    ];
+    insta::assert_snapshot!(planned(&edits, |_| {}, |input| problems(input, "takeover")));
+}
+
+#[test]
+fn another_mesos_user_lists_its_applications_on_installed_hosts_too() {
+    let warnings = |edits: Edits<'_>| {
+        planned(
+            edits,
+            |facts| facts.running = Arc::default(),
+            |input| {
+                assert_eq!(Overview::of(input), None);
+                problems(input, "marathon-framework")
+            },
+        )
+    };
+    assert!(warnings(&[NOBODY]).contains("will run as `nobody`: /db, /pinned, /worker |"));
+    assert_eq!(warnings(&[]), "");
+}
