@@ -205,7 +205,7 @@ impl ManagedFile {
     /// Whether a unit that was started while this file contained `old` must restart to pick up the file's new content.
     pub fn outdates(&self, old: &[u8]) -> bool {
         let (Some(added), Ok(old)) = (&self.added_without_restart, str::from_utf8(old)) else { return true };
-        added.removed_from(&self.content) != old && added.removed_from(old) != *self.content
+        !added.extends(old, &self.content) && !added.extends(&self.content, old)
     }
 
     pub fn digest(&self) -> Digest {

@@ -99,6 +99,15 @@ pub struct Receipt {
     /// The units that were running before the tool's first run.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub found_units: BTreeSet<UnitName>,
+    /// Whether a unit was enabled before the tool's first run. Other units were enabled if they were running.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub found_enabled: BTreeMap<UnitName, bool>,
+    /// Those of `found_units` to which a run gave a new identity. It does not match their original files.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub renewed_units: BTreeSet<UnitName>,
+    /// Those of `replaced_files` that were removed because they competed with the tool's, with their digests.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub set_aside: BTreeMap<HostPath, Digest>,
     /// The data directories of the services. The value is true if the directory already had content before the tool
     /// first ran on the host; `reset` never deletes such a directory.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -154,6 +163,9 @@ impl Receipt {
             found_files: BTreeSet::new(),
             replaced_files: BTreeSet::new(),
             found_units: BTreeSet::new(),
+            found_enabled: BTreeMap::new(),
+            renewed_units: BTreeSet::new(),
+            set_aside: BTreeMap::new(),
             data: BTreeMap::new(),
             mounts: BTreeMap::new(),
             settings: BTreeMap::new(),
@@ -176,6 +188,11 @@ impl Receipt {
     /// false for a file that already had the desired content before the tool first ran.
     pub fn wrote(&self, path: &HostPath) -> bool {
         self.files.contains_key(path) && !self.found_files.contains(path)
+    }
+
+    /// Whether the unit was enabled before the tool's first run.
+    pub fn was_enabled(&self, unit: &UnitName) -> bool {
+        self.found_enabled.get(unit).copied().unwrap_or_else(|| self.found_units.contains(unit))
     }
 
     /// Records the current value of a secret.
@@ -207,6 +224,9 @@ impl Receipt {
         self.found_files.extend(other.found_files.iter().cloned());
         self.replaced_files.extend(other.replaced_files.iter().cloned());
         self.found_units.extend(other.found_units.iter().cloned());
+        self.found_enabled.extend(other.found_enabled.clone());
+        self.renewed_units.extend(other.renewed_units.iter().cloned());
+        self.set_aside.extend(other.set_aside.clone());
         for (path, found) in &other.data {
             self.data.entry(path.clone()).or_insert(*found);
         }
@@ -250,6 +270,7 @@ impl Receipt {
         let Self { units, blocks, system, keys, packages, files, replaced_files, .. } = self;
         let lengths = [blocks.len(), keys.len(), packages.len(), files.len(), replaced_files.len()];
         let is_short = units.len() <= MOST_UNITS
+            && self.set_aside.len() <= MOST
             && system.len() <= MOST_SETTINGS
             && lengths.iter().all(|length| *length <= MOST);
         is_short && is_unique(units) && is_unique(blocks) && self.origin.is_regular()

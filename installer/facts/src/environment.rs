@@ -25,7 +25,7 @@ pub struct Environment {
     /// The source address of the tool's SSH connection, as the host sees it.
     pub ssh_client: Option<IpAddr>,
     pub name_servers: Vec<IpAddr>,
-    /// The units and drop-ins in `/etc/systemd/system` that apply to the roles' units, but are not the tool's.
+    /// The units and drop-ins that apply to the roles' units, but are not the tool's.
     pub foreign_unit_files: Vec<String>,
     /// The availability of each kernel module that the query requested.
     pub modules: BTreeMap<String, ModuleState>,

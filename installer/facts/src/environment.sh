@@ -73,4 +73,5 @@ unit_files() {
         [ ! -f "$unit_file" ] || [ "$unit_file" -ef "/usr/lib/systemd/system/$1" ] || record unit-file "$unit_file"
         files unit-file "$unit_file.d"
     done
+    files unit-file "/usr/lib/systemd/system/$1.d"
 }

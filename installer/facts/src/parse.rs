@@ -259,9 +259,10 @@ fn retain_requested(query: &FactsQuery, facts: &mut Facts) {
     packages.retain(|name, _| {
         query.packages.contains(name) || receipt.is_some_and(|receipt| receipt.packages.contains_key(name))
     });
-    files.retain(|path, _| {
+    let is_managed = |path: &HostPath| {
         query.files.contains_key(path) || receipt.is_some_and(|receipt| receipt.files.contains_key(path))
-    });
+    };
+    files.retain(|path, _| is_managed(path) || receipt.is_some_and(|it| it.set_aside.contains_key(path)));
     blocks.retain(|path, _| query.blocks.contains_key(path) || blocks_of_receipt.contains(path));
     units.retain(|unit, _| has_unit(unit));
     pending.retain(has_unit);
@@ -272,7 +273,7 @@ fn retain_requested(query: &FactsQuery, facts: &mut Facts) {
     environment.flag_files.retain(has_directory);
     environment
         .foreign_unit_files
-        .retain(|file| !file.parse::<HostPath>().is_ok_and(|path| files.contains_key(&path)));
+        .retain(|file| !file.parse::<HostPath>().is_ok_and(|path| is_managed(&path)));
 }
 
 /// Converts the properties of a unit, as printed by `systemctl show`.

@@ -57,7 +57,7 @@ impl Overview {
             }
             let Ok(plan) = subject.plan else { continue };
             restarted_tasks.insert(host.clone(), killed_tasks(input.cluster, subject, plan));
-            for change in Vec::<String>::new() {
+            for change in crate::plan::irreversible(subject.desired, subject.facts, plan) {
                 irreversible.entry(change).or_default().push(host.clone());
             }
         }

@@ -89,6 +89,7 @@ impl Routine {
                 (Self::Install, packages.changes.len())
             }
             Action::WriteFile(_) | Action::WriteBlock(_) => (Self::Write, 1),
+            Action::RemoveFile(file) if file.set_aside => return None,
             Action::RemoveFile(_) | Action::RemoveBlock(_) => (Self::Remove, 1),
             Action::Start(_) => (Self::Start, 1),
             Action::Hold(_) | Action::Enable(_) | Action::ReloadSystemd(_) | Action::RestoreFile(_) => {

@@ -34,6 +34,7 @@ fn topic(action: &Action) -> Option<Topic> {
         | A::Reconcile(_)
         | A::MarkRestore(_) => Some("data"),
         A::Enable(_)
+        | A::Disable(_)
         | A::Start(_)
         | A::Restart(_)
         | A::Reload(_)

@@ -26,9 +26,16 @@ impl Pattern {
         Some(self.0.captures(text)?.get(1)?.as_str())
     }
 
-    /// Returns `text` with all matches removed.
-    pub fn removed_from(&self, text: &str) -> String {
-        self.0.replace_all(text, "").into_owned()
+    /// Whether inserting matches of the expression can turn `shorter` into `longer`.
+    pub fn extends(&self, shorter: &str, longer: &str) -> bool {
+        let mut available = self.0.find_iter(longer);
+        self.0.replace_all(shorter, "") == self.0.replace_all(longer, "")
+            && self.0.find_iter(shorter).all(|own| available.any(|other| other.as_str() == own.as_str()))
+    }
+
+    /// An expression that also matches what `other` does; `None` if the two cannot be combined.
+    pub(crate) fn or(&self, other: &Self) -> Option<Self> {
+        format!("(?:{})|(?:{})", self.as_str(), other.as_str()).try_into().ok()
     }
 
     /// The text of the expression.

@@ -271,6 +271,16 @@ pub(super) fn offers(cluster: &Cluster, host: &ClusterHost, diagnostics: &mut Di
 /// Directories that are cleaned at boot or periodically, or that are not backed by a disk.
 const VOLATILE_DIRECTORIES: [&str; 6] = ["/tmp", "/var/tmp", "/run", "/var/run", "/dev", "/proc"];
 
+const ALLOWS_TMP: &str = "mesos_agent_allow_tmp_work_dir";
+
+impl ClusterHost {
+    /// The work directory of the host's agent, if it is in a directory for temporary files, as Mesos' default is.
+    pub fn tmp_work_dir(&self) -> Option<&str> {
+        let path = self.vars.get("mesos_agent_work_dir").filter(|_| self.has("mesos-agent"))?.as_str()?;
+        (path.starts_with("/tmp/") || path.starts_with("/var/tmp/")).then_some(path)
+    }
+}
+
 /// Rejects data directories that are not persistent, belong to the system, or are nested in one another.
 pub(super) fn directories(cluster: &Cluster, host: &ClusterHost, diagnostics: &mut Diagnostics) {
     let roles = cluster.roles_of(host);
@@ -282,15 +292,20 @@ pub(super) fn directories(cluster: &Cluster, host: &ClusterHost, diagnostics: &m
         let is_in = |path: &HostPath, of: &str| {
             path.as_str().strip_prefix(of).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
         };
-        if let Some(value) = written.filter(|_| VOLATILE_DIRECTORIES.iter().any(|of| is_in(&path, of))) {
+        let can_be_allowed = host.tmp_work_dir() == Some(path.as_str());
+        let is_allowed = can_be_allowed && host.vars.get(ALLOWS_TMP) == Some(&Json::Bool(true));
+        let is_volatile = VOLATILE_DIRECTORIES.iter().any(|of| is_in(&path, of));
+        if let Some(value) = written.filter(|_| is_volatile && !is_allowed) {
             let message = format!(
                 "`{}` would store its data in {path}, which is cleaned periodically or at boot",
                 role.name
             );
-            diagnostics.push(
-                Diagnostic::new(&value.place, message)
-                    .help("use a persistent directory, for example under /var/lib"),
-            );
+            let mut help = "use a persistent directory, for example under /var/lib".to_owned();
+            if can_be_allowed {
+                help =
+                    format!("{help}; to keep the directory of an existing agent, set `{ALLOWS_TMP} = true`");
+            }
+            diagnostics.push(Diagnostic::new(&value.place, message).help(help));
         }
         // Logs may be written directly to /var/log.
         if let Some(value) = written.filter(|_| has_system_directory(&path) && path.as_str() != "/var/log") {

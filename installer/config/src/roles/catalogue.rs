@@ -411,6 +411,21 @@ mod tests {
     }
 
     #[test]
+    fn an_older_copy_of_a_role_knows_the_text_that_needs_no_restart() {
+        for (own, added) in
+            [("", "$SOCKET_OPTIONS"), ("added_without_restart = ' own'", "own $SOCKET_OPTIONS")]
+        {
+            let (mut data, path) = (Data::built_in(), "roles/docker.toml");
+            let text = data.text(path).unwrap().text().to_owned();
+            let line = text.lines().find(|line| line.starts_with("added_without_restart")).unwrap();
+            data.insert(path, text.replace(line, own));
+            let roles = Catalogue::load(&data).unwrap();
+            let pattern = roles.get("docker").unwrap().files[0].added_without_restart.as_ref().unwrap();
+            assert!(pattern.extends("dockerd", &format!("dockerd {added}")), "{own}");
+        }
+    }
+
+    #[test]
     fn an_older_copy_of_a_role_gets_the_files_that_templates_call() {
         let count = |data: &Data| {
             let roles = Catalogue::load(data).unwrap();

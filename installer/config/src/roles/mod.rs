@@ -156,6 +156,18 @@ impl Role {
                 self.definition.needs.push(need);
             }
         }
+        // Otherwise an update of a built-in template would restart the units of the copy.
+        for own in &mut self.definition.files {
+            let file =
+                original.definition.files.iter().find(|file| file.template.value == own.template.value);
+            let Some(added) = file.and_then(|file| file.added_without_restart.as_ref()) else { continue };
+            let known = own.added_without_restart.get_or_insert_with(|| added.clone());
+            if known != added
+                && let Some(both) = known.or(added)
+            {
+                *known = both;
+            }
+        }
         for file in original.definition.files.into_iter().filter(|file| file.in_copies) {
             if self.files.iter().all(|own| own.path.fixed() != file.path.fixed()) {
                 self.definition.files.push(file);

@@ -93,6 +93,17 @@ fn is_unmounted(desired: &DesiredHost, facts: &Facts, directory: &HostPath) -> b
     desired.data.contains(directory) && !facts.missing_mounts(directory).is_empty()
 }
 
+/// Warns about the parts of an earlier installation that do not return.
+fn not_restored(host: &HostRun<'_>) -> Option<Finding> {
+    let lines = plan::not_restored(host.desired(), host.facts()?.receipt.as_ref()?);
+    (!lines.is_empty()).then(|| {
+        Finding::new("not-restored", Some(host.name()), Level::Warned, lines.join("; ")).with_remedy(
+            "If you need them as they were, reinstall the earlier packages after the run, and restore \
+             their data from a backup.",
+        )
+    })
+}
+
 /// Builds the warning that lists the persistent volumes on an agent that is about to be reset.
 fn volumes(host: &mut HostRun<'_>) -> Option<Finding> {
     let (unit, facts) = (host.desired().unit_with_tasks()?, host.facts()?);
@@ -128,7 +139,7 @@ impl Mission for Reset {
 
     fn check(&self, run: &mut Run<'_>) -> Result<Vec<Finding>, RunError> {
         run.refuse_foreign_hosts()?;
-        let findings = run.on_all(|host| [self.kept_data(host), volumes(host)])?;
+        let findings = run.on_all(|host| [self.kept_data(host), not_restored(host), volumes(host)])?;
         Ok(findings.into_iter().flatten().flatten().chain(run.problems_in_facts(Command::Reset)).collect())
     }
 

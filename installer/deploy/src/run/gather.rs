@@ -53,6 +53,7 @@ fn connect<'a>(desired: &DesiredHost, options: &RunOptions<'a>) -> Result<Connec
     };
     read_policy(host.as_mut(), &mut facts, desired)?;
     takeover::read_running(host.as_mut(), &mut facts, desired)?;
+    takeover::read_site_files(host.as_mut(), &mut facts, desired)?;
     receive(&mut facts, desired, &options.events);
     Ok(ConnectedHost { host, facts, orphan })
 }
@@ -69,6 +70,7 @@ impl ConnectedHost<'_> {
         let earlier = std::mem::replace(&mut self.facts, self.host.facts(&query(desired))?);
         takeover::keep_running(&mut self.facts, &earlier);
         read_policy(self.host.as_mut(), &mut self.facts, desired)?;
+        takeover::read_site_files(self.host.as_mut(), &mut self.facts, desired)?;
         receive(&mut self.facts, desired, events);
         Ok(())
     }

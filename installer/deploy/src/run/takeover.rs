@@ -7,9 +7,10 @@ use super::{Operator, Run};
 use crate::event::Event;
 use crate::host::{Host, HostError};
 use config::desired::DesiredHost;
-use facts::Facts;
 use facts::running::{Program, Running};
+use facts::{Facts, FactsQuery};
 use planner::overview::Overview;
+use planner::takeover::site_files;
 
 /// Whether the site may have started the program. An interrupted takeover has a receipt already.
 fn is_foreign(program: Program, facts: &Facts) -> bool {
@@ -34,6 +35,20 @@ pub(super) fn read_running(
         let mut running = Running::read(|questions| host.ask(questions, Duration::ZERO))?;
         running.services.retain(|program, _| is_foreign(*program, facts));
         facts.running = Arc::new(running);
+    }
+    Ok(())
+}
+
+/// Adds the files that may compete with the tool's for the programs in [`Facts::running`].
+pub(super) fn read_site_files(
+    host: &mut dyn Host,
+    facts: &mut Facts,
+    desired: &DesiredHost,
+) -> Result<(), HostError> {
+    let files = site_files(desired, facts).into_iter().map(|path| (path, None)).collect();
+    let query = FactsQuery { files, ..FactsQuery::default() };
+    if !query.files.is_empty() {
+        facts.files.extend(host.facts(&query)?.files);
     }
     Ok(())
 }

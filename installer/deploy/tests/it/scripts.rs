@@ -716,6 +716,27 @@ fn configuration_that_a_new_build_lacks_stays() {
 }
 
 #[test]
+#[ignore = "needs root"]
+fn an_unpackaged_program_returns_when_the_package_that_replaced_it_is_removed() {
+    let place = Place::new();
+    let [program, installed] = ["program", "installed"].map(|file| place.path(file));
+    let answers = format!(
+        "-qp) echo a ;; -qpl) echo {program} ;; -q | -qf) [ -e {installed} ] ;; -e) rm {program} {installed} ;;"
+    );
+    place.program("rpm", &format!("case $1 in {answers} esac"));
+    let script = format!("{ENTER}\n{PACKAGES}");
+    let run = |records| judged(&place.run(&script, &[place.path("state").as_str()], records));
+    place.write("program", "the site's");
+    place.program("dnf", &format!("echo packaged >{program}; false"));
+    run("install\t/a.rpm\nend\n").expect_err("the first transaction is interrupted");
+    place.program("dnf", &format!("touch {installed}"));
+    run("install\t/a.rpm\nend\n").unwrap();
+    run("remove\ta\nend\n").unwrap();
+    assert_eq!(place.read("program"), "the site's");
+    assert!(!place.path("state/unpackaged").exists());
+}
+
+#[test]
 fn uploads_stay_for_as_long_as_a_record_needs_them() {
     let place = Place::new();
     let (state, uploads) = (place.path("state"), place.path("uploads"));

@@ -4,7 +4,7 @@ use super::Command::{self, Apply, Reboot, Reset, Restore, Rollback, Status, Veri
 use super::{
     Check, Input, Problem, clock, data_space, downgrade, firewall, flags, frameworks, host, identity, images,
     left_out, membership, mounts, moved_data, other_clusters, peers, policy, ports, remaining, restore,
-    running_apps, secrets, security, source_address, tls, transaction, unit_files, update,
+    running_apps, secrets, security, source_address, tls, transaction, unit_files, update, work_dir,
 };
 use facts::finding::{Finding, Level};
 
@@ -86,11 +86,13 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     },
     BuiltIn {
         name: "unit-files",
-        about: "no unit file from another source overrides a packaged unit (the check only warns about a \
-                service that the tool already manages, and about drop-ins)",
-        looks_at: "the files in `systemd/system` under `/etc`, `/run` and `/usr/local/lib`",
+        about: "the inventory reproduces the arguments and environment of the site's units and drop-ins that start \
+                a running service, and no other unit file overrides a packaged one (the check only warns about \
+                other drop-ins, and about a service that the tool already manages)",
+        looks_at: "the files in `systemd/system` under `/etc`, `/run`, `/usr/local/lib` and `/usr/lib`, and the \
+                   running programs",
         why: "the service would run another program, or with other settings and data",
-        remedy: "stop and disable the old service, and move its unit file away",
+        remedy: "add the running values to the inventory, or stop the old service and move its unit file away",
         level: Level::Excluded,
         commands: &[Apply, Restore],
         judge: Judge::Facts(unit_files::foreign),
@@ -397,9 +399,19 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         judge: Judge::Answers(running_apps::takeover),
     },
     BuiltIn {
+        name: "work-dir",
+        about: "no agent has its work directory below `/tmp` or `/var/tmp`",
+        looks_at: "`mesos_agent_work_dir`",
+        why: "the system deletes old files there, such as checkpoints and the data in volumes",
+        remedy: "choose a persistent directory when the agent has no volumes",
+        level: Level::Warned,
+        commands: &[Apply],
+        judge: Judge::Facts(work_dir::temporary),
+    },
+    BuiltIn {
         name: "stray-flags",
         about: "flag directories, in which a program such as Mesos reads every file as a command-line \
-             option, contain only files that the tool manages",
+             option, contain only files that the tool manages, or whose running values the inventory reproduces",
         looks_at: "the files in the roles' flag directories",
         why: "a leftover file, for example an editor's backup, can prevent a service from starting or change its behaviour",
         remedy: "delete the file, or set the option in the inventory",

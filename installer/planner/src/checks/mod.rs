@@ -11,6 +11,7 @@
 mod built_in;
 mod clock;
 mod command;
+mod competing;
 mod data_space;
 mod downgrade;
 mod firewall;
@@ -42,6 +43,7 @@ mod tls;
 mod transaction;
 mod unit_files;
 mod update;
+mod work_dir;
 
 pub use command::Command;
 pub use mounts::MOUNTS;

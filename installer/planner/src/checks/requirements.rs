@@ -22,12 +22,18 @@ pub(super) fn of_check(input: &Input<'_>, check: &str) -> Vec<Problem> {
     let mut problems = Vec::new();
     for subject in &input.hosts {
         for (role, requirement) in required(input, subject) {
-            if requirement.check() == check {
+            if requirement.check() == check && !is_compared(subject, requirement) {
                 problems.extend(judge(input, subject, role, requirement));
             }
         }
     }
     problems
+}
+
+/// Whether a comparison with the running program has replaced a requirement that knows only the names of settings.
+fn is_compared(subject: &Subject<'_>, requirement: &Requirement) -> bool {
+    requirement.facts().any(|fact| fact.as_str() == "marathon_foreign_settings")
+        && crate::takeover::compares_marathon(subject.desired, subject.facts)
 }
 
 /// The `[[requires]]` entries of the host's roles that apply to this host, each with its role.

@@ -1,6 +1,6 @@
 //! Checks for files that the tool did not write, and that override a packaged unit.
 
-use super::{Input, Problem, Subject, at};
+use super::{Input, Problem, Subject, at, competing};
 use config::desired::{DesiredPackage, ManagedUnit};
 use facts::finding::Level;
 
@@ -11,7 +11,11 @@ const IN_SHARED_PACKAGES: [(&str, &str); 2] =
 pub(super) fn foreign(input: &Input<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
     for subject in &input.hosts {
-        for path in &subject.facts.environment.foreign_unit_files {
+        problems.extend(competing::problems(subject, false));
+        let covered = competing::covered(subject);
+        for path in
+            subject.facts.environment.foreign_unit_files.iter().filter(|path| !covered.contains(*path))
+        {
             problems.extend(subject.desired.units.iter().find_map(|unit| problem(subject, unit, path)));
         }
     }

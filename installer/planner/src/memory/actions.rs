@@ -25,8 +25,10 @@ impl MemoryHost {
             Action::WriteFile(write) => self.write_file(write),
             Action::RemoveFile(file) => {
                 self.mark(&file.restarts);
-                if self.files.remove(&file.path).is_none() {
-                    self.forgotten.insert(file.path.clone());
+                match self.files.remove(&file.path) {
+                    Some(old) if file.set_aside => _ = self.originals.entry(file.path.clone()).or_insert(old),
+                    Some(_) => {}
+                    None => _ = self.forgotten.insert(file.path.clone()),
                 }
             }
             Action::RestoreFile(file) => {
@@ -66,6 +68,7 @@ impl MemoryHost {
             Action::Reload(reload) => _ = self.pending.remove(&reload.unit),
             Action::ReloadSystemd(_) => self.units.values_mut().for_each(|unit| unit.needs_reload = false),
             Action::Enable(enable) => self.unit(&enable.unit).enabled = "enabled".to_owned(),
+            Action::Disable(disable) => self.unit(&disable.unit).enabled = "disabled".to_owned(),
             Action::Drain(drain) => self.drain(&drain.unit),
             Action::Reboot(_) => self.reboot(),
             Action::Start(start) => self.start(&start.unit),

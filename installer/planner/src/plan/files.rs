@@ -15,7 +15,7 @@ pub(super) const CHANGED: &str = "the inventory, a role or a template changed";
 pub(super) fn steps(desired: &DesiredHost, facts: &Facts) -> Result<Vec<Step>, PlanError> {
     let mut steps = Vec::new();
     for (path, file) in &desired.files {
-        steps.extend(write(path, file, facts)?);
+        steps.extend(write(path, file, desired, facts)?);
     }
     let left_behind = facts.receipt.iter().flat_map(|receipt| &receipt.files);
     for (path, written) in left_behind.filter(|(path, _)| !desired.files.contains_key(*path)) {
@@ -55,10 +55,15 @@ pub(super) fn steps(desired: &DesiredHost, facts: &Facts) -> Result<Vec<Step>, P
 /// The action that removes a file.
 pub(super) fn removal(path: &HostPath, backup: bool) -> Action {
     let (held_by, restarts) = Default::default();
-    Action::RemoveFile(RemoveFile { path: path.clone(), backup, held_by, restarts })
+    Action::RemoveFile(RemoveFile { path: path.clone(), backup, set_aside: false, held_by, restarts })
 }
 
-fn write(path: &HostPath, file: &ManagedFile, facts: &Facts) -> Result<Option<Step>, PlanError> {
+fn write(
+    path: &HostPath,
+    file: &ManagedFile,
+    desired: &DesiredHost,
+    facts: &Facts,
+) -> Result<Option<Step>, PlanError> {
     let (digest, now) = (file.digest(), facts.files.get(path));
     let receipt = facts.receipt.as_ref().and_then(|receipt| receipt.files.get(path)).copied();
     // Determine whether the file on the host predates the tool. A file can be recorded as managed and still be the
@@ -115,6 +120,7 @@ fn write(path: &HostPath, file: &ManagedFile, facts: &Facts) -> Result<Option<St
     let action = Action::WriteFile(WriteFile {
         held_by: None,
         is_last: false,
+        keeps_value: super::identity::keeps_value(desired, facts, path),
         others: Payload::default(),
         path: path.clone(),
         digest,

@@ -114,6 +114,7 @@ fn replaced(action: &Action) -> Option<Kept> {
         | Action::Set(_)
         | Action::SetPolicy(_)
         | Action::Enable(_)
+        | Action::Disable(_)
         | Action::Drain(_)
         | Action::RunCommand(_)
         | Action::Reboot(_)

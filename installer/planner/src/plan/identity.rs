@@ -4,8 +4,10 @@
 
 use super::files::removal;
 use super::{Action, FileChange, Step};
-use config::desired::{DesiredHost, Identity};
+use crate::takeover::{self, Difference};
+use config::desired::{DesiredHost, ManagedUnit};
 use facts::Facts;
+use facts::running::Program;
 use model::HostPath;
 
 /// The steps that delete a service's stored identity: the configuration that a service such as the Mesos agent saves at
@@ -21,7 +23,7 @@ pub(super) fn steps(desired: &DesiredHost, facts: &Facts, files: &[Step]) -> Vec
         if facts.units.get(&unit.name).is_none_or(|now| now.load == "not-found") {
             continue;
         }
-        let changed = changes(files, identity).join(", ");
+        let changed = changes(unit, desired, facts, files).join(", ");
         if !changed.is_empty() {
             let reason = format!(
                 "the service would fail to start after a change to {changed}, so its saved identity is \
@@ -36,23 +38,72 @@ pub(super) fn steps(desired: &DesiredHost, facts: &Facts, files: &[Step]) -> Vec
 /// Returns the paths of the files that `steps` change and that configure the service's identity. The identity is the
 /// configuration that a service such as the Mesos agent saves at its first start. After a change to any of these files,
 /// the service must discard that state and start as a new instance.
-pub(super) fn changes<'s>(steps: &'s [Step], identity: &Identity) -> Vec<&'s str> {
+pub(super) fn changes(
+    unit: &ManagedUnit,
+    desired: &DesiredHost,
+    facts: &Facts,
+    steps: &[Step],
+) -> Vec<String> {
+    let Some(identity) = &unit.identity else { return Vec::new() };
     let replaced = steps.iter().filter_map(|step| match &step.action {
-        Action::WriteFile(file) if file.change == FileChange::Replace => Some(file.path.as_str()),
+        Action::WriteFile(file) if !file.keeps_value.unwrap_or(file.change != FileChange::Replace) => {
+            Some(file.path.as_str())
+        }
         _ => None,
     });
     let replaced = replaced.filter(|path| is_listed(path, &identity.replaced));
-    changed(steps, &identity.files).into_iter().chain(replaced).collect()
+    let written = changed(steps, &identity.files).into_iter().chain(replaced).map(str::to_owned);
+    let dropped = dropped(unit, desired, facts).into_iter().filter(|difference| {
+        let is_identity =
+            |path: String| is_listed(&path, &identity.files) || identity.files.contains(&(path + "/"));
+        takeover::flag_file(difference).is_some_and(is_identity)
+    });
+    written.chain(dropped.map(|difference| difference.setting)).collect()
+}
+
+/// The settings that the site gave a running service, and for which the plan has no file.
+fn dropped(unit: &ManagedUnit, desired: &DesiredHost, facts: &Facts) -> Vec<Difference> {
+    // After an interrupted takeover, the service may still run with the site's settings.
+    let is_sites = facts.receipt.as_ref().is_none_or(|receipt| {
+        !receipt.roles.contains(&unit.role)
+            || receipt.renewed_units.contains(&unit.name) && facts.pending.contains(&unit.name)
+    });
+    let mut dropped = if is_sites { takeover::differences(desired, facts) } else { Vec::new() };
+    dropped.retain(|difference| difference.planned.is_none() && !is_implied(difference));
+    dropped
+}
+
+/// Whether an agent gets the running value without a flag: from Mesos' defaults, or from `keep-agent-id`.
+fn is_implied(difference: &Difference) -> bool {
+    let value = difference.running.as_deref().unwrap_or_default();
+    match difference.setting.as_str() {
+        "default_role" => value == "*",
+        "resources" => value.ends_with(super::site_units::PINNED_RESOURCES),
+        "resources/cpus" | "resources/mem" | "resources/disk" => {
+            value.parse::<u64>().is_ok_and(|amount| amount > 0)
+        }
+        "resources/ports" => value == "[31000-32000]",
+        _ => false,
+    }
+}
+
+/// Whether a flag file gives the running agent the value that it has; `None` if its values were not read. Mesos compares
+/// values, wherever they come from (`operator==` of `SlaveInfo` in src/common/type_utils.cpp of 0.28.2).
+pub(super) fn keeps_value(desired: &DesiredHost, facts: &Facts, path: &HostPath) -> Option<bool> {
+    let is_read = facts.running.services.contains_key(&Program::MesosAgent);
+    is_read.then(|| takeover::keeps(desired, facts, path.as_str()))
 }
 
 /// Returns the paths that `steps` write or remove and that are listed in `files`. A change of only the owner or mode
-/// does not count.
+/// does not count, nor does a value that moves to another file.
 pub(super) fn changed<'s, 'f>(
     steps: &'s [Step],
     files: impl IntoIterator<Item = &'f String> + Clone,
 ) -> Vec<&'s str> {
     let paths = steps.iter().filter_map(|step| match &step.action {
         Action::WriteFile(file) if file.change == FileChange::Attributes => None,
+        Action::WriteFile(file) if file.keeps_value == Some(true) => None,
+        Action::RemoveFile(file) if file.set_aside => None,
         _ => step.file().map(HostPath::as_str),
     });
     paths.filter(|path| is_listed(path, files.clone())).collect()

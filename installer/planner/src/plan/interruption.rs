@@ -35,7 +35,8 @@ impl Interruption {
         let restarts_agent = is_restarted(agent);
         let goes_down =
             steps.iter().any(|step| matches!(step.action, Action::Reboot(_)) || stops(step, &agent.name));
-        let loses_state = restarts_agent && changed(agent, agent.tasks.as_ref()?, facts, steps).is_some();
+        let loses_state =
+            restarts_agent && changed(agent, agent.tasks.as_ref()?, desired, facts, steps).is_some();
         // A drain for Docker's sake does nothing on an agent without containers.
         let drains = is_drained(steps) && (!containers.is_empty() || cluster.rollout.drain == Drain::Always);
         let stays = steps.iter().any(|step| matches!(&step.action, Action::Drain(drain) if drain.in_place));

@@ -11,11 +11,13 @@ mod diff;
 mod drift;
 mod error;
 mod files;
+mod found;
 mod guard;
 mod hold;
 mod identity;
 mod inert;
 mod interruption;
+mod irreversible;
 mod keys;
 mod packages;
 mod peers;
@@ -25,7 +27,9 @@ pub mod reboot;
 mod reset;
 mod revocation;
 pub(crate) mod routing;
+mod site_files;
 mod site_roles;
+mod site_units;
 mod step;
 mod system;
 mod tasks;
@@ -34,11 +38,11 @@ mod unknown;
 mod update;
 
 pub use actions::{
-    Action, ActionKind, Arm, AwaitHealthy, Batch, CONFIRM_SCRIPT, Confirm, Drain, Enable, FileChange, Forget,
-    Hold, ImportKey, Invocation, Kept, ManualStep, PackageChange, Packages, Payload, Publish, PurgeData,
-    Reboot, Reload, ReloadSystemd, Remote, RemoveBlock, RemoveFile, RemoveKey, Restart, RestoreFile,
-    RunCommand, ScriptRecord, Set, SetPolicy, SetSystem, Sign, Start, Stop, Transfer, UnsetSystem, Upload,
-    WriteBlock, WriteFile, cached_name,
+    Action, ActionKind, Arm, AwaitHealthy, Batch, CONFIRM_SCRIPT, Confirm, Disable, Drain, Enable,
+    FileChange, Forget, Hold, ImportKey, Invocation, Kept, ManualStep, PackageChange, Packages, Payload,
+    Publish, PurgeData, Reboot, Reload, ReloadSystemd, Remote, RemoveBlock, RemoveFile, RemoveKey, Restart,
+    RestoreFile, RunCommand, ScriptRecord, Set, SetPolicy, SetSystem, Sign, Start, Stop, Transfer,
+    UnsetSystem, Upload, WriteBlock, WriteFile, cached_name,
 };
 pub use actions::{LoadData, MarkRestore, Reconcile, RoleData, SaveData, SendData, SetAside};
 pub use admission::with_admission;
@@ -47,6 +51,7 @@ pub use diff::unified_diff;
 pub use drift::drift;
 pub use error::PlanError;
 pub use guard::with_guard;
+pub use irreversible::{irreversible, not_restored};
 pub use packages::{verify_packages, with_required};
 pub use peers::with_peers;
 pub use preview::preview;
@@ -58,7 +63,7 @@ pub use units::unhealthy;
 pub use unknown::take_unknown;
 pub use update::with_update;
 
-pub(crate) use {interruption::Interruption, step::stops, tasks::restarts};
+pub(crate) use {interruption::Interruption, site_files::to_set_aside, step::stops, tasks::restarts};
 
 use config::desired::{DesiredHost, Identity, ManagedUnit, Rolling, Tasks};
 use config::receipt::Receipt;
@@ -81,7 +86,8 @@ pub fn plan(
     site_roles::check(desired, facts)?;
     let desired = &system::applicable(desired, facts);
     let mut changes = packages::steps(desired, facts, packages)?;
-    let mut written = files::steps(desired, facts)?;
+    let mut written = site_files::steps(desired, facts);
+    written.extend(files::steps(desired, facts)?);
     // Some services, such as the Mesos agent, save their configuration and fail to start once it changes. Delete that
     // saved state before writing the changed files. In the opposite order, an interrupted run could leave a service
     // that cannot start.
@@ -92,6 +98,8 @@ pub fn plan(
     let mut steps = units::stops(desired, facts);
     steps.extend(keys::steps(desired, facts));
     steps.extend(written.extract_if(.., |step| packages::defines_mirrors(step)));
+    steps.extend(changes.extract_if(.., |step| !matches!(step.action, Action::Packages(_))));
+    steps.extend(written.extract_if(.., |step| site_files::frees_directory(step, desired)));
     steps.extend(changes);
     steps.extend(hold::step(desired, facts, packages));
     let reloads = system::reloads(desired, facts, &written);
@@ -108,11 +116,12 @@ pub fn plan(
 }
 
 /// The files that the steps write or remove. Each comes with the step's `held_by` field, which the caller can set to
-/// defer the change until that unit restarts.
+/// defer the change until that unit restarts. Files that keep a running value are left out: the site's files that gave
+/// it are replaced at once.
 fn deferrable_files(steps: &mut [Step]) -> impl Iterator<Item = (&HostPath, &mut Option<UnitName>)> {
     steps.iter_mut().filter_map(|step| match &mut step.action {
-        Action::WriteFile(file) => Some((&file.path, &mut file.held_by)),
-        Action::RemoveFile(file) => Some((&file.path, &mut file.held_by)),
+        Action::WriteFile(file) if file.keeps_value != Some(true) => Some((&file.path, &mut file.held_by)),
+        Action::RemoveFile(file) if !file.set_aside => Some((&file.path, &mut file.held_by)),
         _ => None,
     })
 }
@@ -205,7 +214,7 @@ pub fn receipt(
     let before = |unit: &&ManagedUnit| unit.quorum && facts.is_ours(&unit.name);
     let units = desired.units.iter().chain(desired.left.iter().filter(before));
     receipt.units = units.map(|unit| unit.name.clone()).collect();
-    note_found(&mut receipt, facts);
+    found::note(&mut receipt, desired, facts);
     for unit in &desired.units {
         // Do not record a setting in the receipt if its service can revert it at any time (`recurs`). A rollback does
         // not apply such settings, so recording them would make the receipt differ after a rollback.
@@ -246,26 +255,6 @@ pub fn receipt(
         receipt.found.insert(package.name.clone(), before.copied().unwrap_or(installed.is_some()));
     }
     receipt
-}
-
-/// Records in `receipt` (the host's record of what the tool installed) which of its files and units already existed
-/// before the tool's first run.
-fn note_found(receipt: &mut Receipt, facts: &Facts) {
-    let before = facts.receipt.as_ref();
-    receipt.replaced_files = before.map(|before| before.replaced_files.clone()).unwrap_or_default();
-    for (path, digest) in
-        receipt.files.iter().filter(|(path, _)| before.is_none_or(|before| !before.wrote(path)))
-    {
-        let Some(now) = facts.files.get(path) else { continue };
-        let list =
-            if now.digest == Some(*digest) { &mut receipt.found_files } else { &mut receipt.replaced_files };
-        list.insert(path.clone());
-    }
-    let is_found = |unit: &&UnitName| match before.filter(|before| before.units.contains(unit)) {
-        Some(before) => before.found_units.contains(*unit),
-        None => facts.is_running(unit),
-    };
-    receipt.found_units = receipt.units.iter().filter(is_found).cloned().collect();
 }
 
 /// Returns a copy of the host's observed state (`facts`), adjusted to reflect that the run has succeeded.

@@ -9,13 +9,13 @@ use super::files::removal;
 use super::units::is_unit_file;
 use super::{
     Action, Forget, HostPlan, PackageChange, Packages, Payload, PurgeData, ReloadSystemd, RemoveBlock,
-    RemoveFile, Restart, RestoreFile, Step, Stop, UnsetSystem,
+    RemoveFile, RestoreFile, Step, Stop, UnsetSystem,
 };
-use super::{hold, keys, system};
+use super::{hold, keys, site_units, system};
 use camino::Utf8Path;
 use config::desired::{DesiredHost, ManagedUnit, SystemSetting};
 use config::receipt::{MOST, Receipt};
-use facts::{Facts, UnitFacts};
+use facts::Facts;
 use model::{HostPath, PackageName, UnitName};
 
 /// Plans the removal of everything listed in a host's receipt. A host without a receipt is left unchanged.
@@ -27,9 +27,9 @@ use model::{HostPath, PackageName, UnitName};
 pub fn reset(desired: &DesiredHost, facts: &Facts, data: &[HostPath]) -> HostPlan {
     let mut steps = Vec::new();
     if let Some(receipt) = &facts.receipt {
-        let kept: Vec<&ManagedUnit> =
-            desired.units.iter().filter(|unit| keeps_running(unit, receipt)).collect();
-        steps.extend(stops(desired, receipt, facts, &kept));
+        let returning = site_units::steps(desired, receipt, facts);
+        steps.extend(stops(desired, receipt, facts));
+        release_addresses(&mut steps, &returning);
         let files = files(receipt, facts);
         let packages = packages(receipt, facts);
         let concerns_systemd = |step: &Step| match &step.action {
@@ -49,16 +49,7 @@ pub fn reset(desired: &DesiredHost, facts: &Facts, data: &[HostPath]) -> HostPla
         if reload {
             steps.push(Step::new(Action::ReloadSystemd(ReloadSystemd {}), "units were removed"));
         }
-        let running = kept.iter().filter(|unit| facts.units.get(&unit.name).is_some_and(UnitFacts::is_up));
-        let readers = running.filter(|unit| unit.reads.iter().any(|path| receipt.wrote(path)));
-        steps.extend(readers.map(|unit| {
-            let restart = Restart::new(unit.name.clone());
-            Step::new(
-                Action::Restart(restart),
-                "the service must load its restored files; it is kept because it was running before the \
-                 tool's first run",
-            )
-        }));
+        steps.extend(returning);
         let found = found_data(facts, data);
         let ours = data.iter().filter(|directory| !found.contains(directory));
         let mounts = facts.environment.mounts.values().flat_map(|points| points.keys());
@@ -85,16 +76,27 @@ pub fn found_data<'a>(facts: &Facts, data: &'a [HostPath]) -> Vec<&'a HostPath> 
     data.iter().filter(|directory| found.iter().any(|found| contains(directory, found))).collect()
 }
 
-/// Whether a unit was running before the tool's first run, and can keep running after a reset. A quorum member is
-/// always stopped, because the original files that the reset restores may list different members.
-fn keeps_running(unit: &ManagedUnit, receipt: &Receipt) -> bool {
-    let has_packages = unit.packages.iter().all(|name| receipt.found.get(name) == Some(&true));
-    receipt.found_units.contains(&unit.name) && has_packages && !unit.quorum
+/// If Docker's restart is going to kill the containers on Calico networks, stops them before the driver, which can then
+/// still release their addresses.
+fn release_addresses(stops: &mut [Step], returning: &[Step]) {
+    let mut started = returning.iter().filter_map(|step| step.action.kind().restarts());
+    if !started.any(|unit| unit.as_str() == "docker.service") {
+        return;
+    }
+    for step in stops {
+        if let Action::Stop(stop) = &mut step.action
+            && stop.unit.as_str() == "calico-libnetwork.service"
+        {
+            stop.first =
+                "timeout 90 /usr/local/libexec/calico-mesos-install/stop-containers --force".to_owned();
+        }
+    }
 }
 
-/// The steps that stop the units that earlier runs installed, in reverse start order, and clean up after them. Units in
-/// `kept` are left running.
-fn stops(desired: &DesiredHost, receipt: &Receipt, facts: &Facts, kept: &[&ManagedUnit]) -> Vec<Step> {
+/// The steps that stop the units that earlier runs installed, in reverse start order, and clean up after them.
+fn stops(desired: &DesiredHost, receipt: &Receipt, facts: &Facts) -> Vec<Step> {
+    let kept: Vec<&ManagedUnit> =
+        desired.units.iter().filter(|unit| site_units::keeps_running(unit, receipt)).collect();
     let ours = receipt.units.iter().rev().filter(|unit| kept.iter().all(|kept| kept.name != **unit));
     let reason = "an earlier run started it";
     let stop = |unit: &UnitName| {

@@ -12,7 +12,7 @@ use config::roles::is_site_role;
 use config::shell::joined;
 use facts::Facts;
 use model::diagnostic::few;
-use model::{FactName, HostPath, UnitName};
+use model::{FactName, UnitName};
 use services::components;
 
 /// Adds the steps that move tasks to other hosts, according to `[rollout] drain`. If the tasks are not moved, their
@@ -27,7 +27,7 @@ pub fn with_drain(plan: HostPlan, cluster: &Cluster, desired: &DesiredHost, fact
         if facts.is_running(&unit.name) {
             of_unit(&ServiceOnHost { cluster, desired, unit }, tasks, facts, &mut steps);
         } else {
-            of_stopped_unit(unit, tasks, facts, &mut steps);
+            of_stopped_unit(unit, tasks, desired, facts, &mut steps);
         }
     }
     HostPlan { unhealthy, ..HostPlan::new(name, steps) }
@@ -41,16 +41,7 @@ pub fn threat(plan: &HostPlan, desired: &DesiredHost) -> Option<Threat> {
         return Some(Threat::Left);
     }
     let reboots = steps.iter().any(|step| matches!(step.action, Action::Reboot(_)));
-    // Check whether the plan deletes the Mesos agent's saved identity, so that it registers as a new agent. An agent
-    // that is only now being installed has no saved identity to lose.
-    let is_stored =
-        |path: &HostPath| unit.identity.as_ref().is_some_and(|identity| identity.kept_in == *path);
-    let is_renewed = gets_new_identity(unit, steps) && steps.iter().filter_map(Step::file).any(is_stored);
-    ((reboots || is_renewed) && !is_drained(steps)).then_some(Threat::Undrained)
-}
-
-fn gets_new_identity(unit: &ManagedUnit, steps: &[Step]) -> bool {
-    unit.identity.iter().any(|identity| !identity::changes(steps, identity).is_empty())
+    ((reboots || changes_agent(plan, desired)) && !is_drained(steps)).then_some(Threat::Undrained)
 }
 
 /// Whether the plan gives the host's agent another identity, such as other resources or attributes.
@@ -72,6 +63,7 @@ fn leaves_volumes(unit: &ManagedUnit, steps: &[Step]) -> bool {
     // directory. While that file is missing, for example after a reset, the default directory is used anyway.
     let keeps_default = |step: &Step| {
         matches!(&step.action, Action::WriteFile(write) if write.path.as_str() == volumes::DIRECTORY_SETTING
+            && write.keeps_value.is_none()
             && write.change == FileChange::Create
             && write.file.get().content.trim() == volumes::DEFAULT_DIRECTORY)
     };
@@ -103,7 +95,7 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
     let own = is_stopped || is_restarted(&unit.name, steps);
     let why = match is_stopped {
         true => Some("the role was removed from the host".to_owned()),
-        false => own.then(|| changed(unit, tasks, facts, steps)).flatten(),
+        false => own.then(|| changed(unit, tasks, desired, facts, steps)).flatten(),
     };
     ended.extend(why.map(|why| Ended { why, by: &unit.name, listed_by: &tasks.listed_by }));
     let always = cluster.rollout.drain == inventory::Drain::Always;
@@ -169,12 +161,18 @@ fn is_managed_by_site(unit: &ManagedUnit, facts: &Facts) -> bool {
 /// Handles a service that is stopped but still has running tasks. Those tasks cannot be moved to other hosts until the
 /// service runs again. If starting the service or cleaning up after it will kill them, their names are added to the
 /// reason shown for that step.
-fn of_stopped_unit(unit: &ManagedUnit, tasks: &Tasks, facts: &Facts, steps: &mut [Step]) {
+fn of_stopped_unit(
+    unit: &ManagedUnit,
+    tasks: &Tasks,
+    desired: &DesiredHost,
+    facts: &Facts,
+    steps: &mut [Step],
+) {
     let has_tasks =
         facts.values.get(&tasks.listed_by).is_some_and(|list| list.split_whitespace().count() > 1);
     let starts = |step: &&mut Step| matches!(&step.action, Action::Start(start) if start.unit == unit.name);
     if has_tasks
-        && changed(unit, tasks, facts, steps).is_some()
+        && changed(unit, tasks, desired, facts, steps).is_some()
         && let Some(step) = steps.iter_mut().find(starts)
     {
         list_killed_tasks(step, facts, &tasks.listed_by);
@@ -195,9 +193,16 @@ pub(crate) fn restarts(step: &Step, unit: &UnitName) -> bool {
 
 /// If restarting the unit will kill the tasks that it runs, returns the cause, such as a change to certain files.
 /// Returns `None` if the tasks survive the restart.
-pub(super) fn changed(unit: &ManagedUnit, tasks: &Tasks, facts: &Facts, steps: &[Step]) -> Option<String> {
+pub(super) fn changed(
+    unit: &ManagedUnit,
+    tasks: &Tasks,
+    desired: &DesiredHost,
+    facts: &Facts,
+    steps: &[Step],
+) -> Option<String> {
+    let of_identity = identity::changes(unit, desired, facts, steps);
     let mut changed = identity::changed(steps, &tasks.ended_by);
-    changed.extend(unit.identity.iter().flat_map(|identity| identity::changes(steps, identity)));
+    changed.extend(of_identity.iter().map(String::as_str));
     if !changed.is_empty() {
         return Some(format!("a change to {}", few(&changed)));
     }

@@ -1,9 +1,13 @@
 //! Compares the programs that run on a host with those that the inventory would start there.
 
+mod competing;
 mod difference;
+mod directives;
 mod lines;
 mod planned;
 mod values;
 
+pub use competing::site_files;
+pub(crate) use competing::{Competitor, compares_marathon, competitors, flag_file};
 pub use difference::{Difference, differences, keeps};
 pub(crate) use lines::{Line, pool_lines, quoted};

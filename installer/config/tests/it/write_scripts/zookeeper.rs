@@ -99,3 +99,20 @@ fn the_backup_of_a_membership_change_has_zookeepers_data() {
         "cmp {{{backup}/data,/var/lib/zookeeper}}/version-2/snapshot.0 && [ ! -e {backup}/old ]"
     ));
 }
+
+#[test]
+#[ignore = "needs root and ZooKeeper"]
+fn a_server_without_a_snapshot_or_a_user_is_saved_if_its_logs_are_complete() {
+    let host = Host::new("m1", INVENTORY);
+    let run = |name: &str| host.run(&format!("cd /tmp/copy\n{}", host.desired().scripts[name]));
+    host.sh("mkdir /tmp/copy && sed -i.all /^zookeeper/d /etc/passwd");
+    host.file("/var/lib/zookeeper/version-2/log.5f", "later");
+    assert!(run("zookeeper/save").unwrap_err().contains("has no ZooKeeper data"));
+    host.file("/var/lib/zookeeper/version-2/log.1", "first");
+    host.sh("chown -R root: /var/lib/zookeeper");
+    run("zookeeper/save").unwrap();
+
+    host.sh("mv /etc/passwd.all /etc/passwd && rm -r /var/lib/zookeeper");
+    run("zookeeper/load").unwrap();
+    assert_eq!(host.sh("cd /var/lib/zookeeper && cat no-snapshot-yet version-2/*"), "firstlater");
+}

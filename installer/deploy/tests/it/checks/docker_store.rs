@@ -80,3 +80,14 @@ fn an_update_of_the_tool_and_its_rollback_do_not_restart_docker() {
     assert!(!restarts_docker(&now, &released(own_member(&now))));
     assert!(restarts_docker(&released("other"), &now));
 }
+
+#[test]
+fn the_socket_options_wait_for_dockers_next_restart() {
+    let now = agent(&tempfile::tempdir().unwrap(), &[("m1", 1)]);
+    let mut released = now.clone();
+    let file = std::sync::Arc::make_mut(released.files.get_mut(&path(DROP_IN)).unwrap());
+    let is_older = |line: &&str| !line.starts_with("# socket:") && !line.contains("docker-socket-options");
+    let older: String = file.content.split_inclusive('\n').filter(is_older).collect();
+    file.content = older.replace(" $SOCKET_OPTIONS", "").into();
+    assert!(!restarts_docker(&released, &now) && !restarts_docker(&now, &released));
+}

@@ -9,6 +9,7 @@
 #   block     SIZE -    -     -     BACKUP PATH
 #   unblock   0    -    -     -     BACKUP PATH
 #   remove    0    -    -     -     BACKUP PATH
+#   set-aside 0    -    -     -     BACKUP PATH  like `remove`, but saves the original file the first time
 #   purge     SIZE -    -     -     0      PATH  deletes a directory tree, except for the mounts that the content lists
 # Prints a line for each completed record, and exits at the first failure, with the path in the message.
 #
@@ -248,13 +249,14 @@ while IFS=$tab read -r verb size mode owner group backup path; do
         rm -f -- "$piece"
         ;;
     unblock) put_block '' ;;
-    remove | purge)
-        [ "$verb" = remove ] || expected=$(head -c "$size")
+    remove | set-aside | purge)
+        [ "$verb" != purge ] || expected=$(head -c "$size")
         if go; then
             if [ "$verb" = purge ]; then
                 purge "$expected"
                 drop_users "$path" || fail 'cannot remove the system user whose home directory this was'
             else
+                [ "$verb" = remove ] || keep_original
                 keep_backup
                 rm -f -- "$name" || fail 'cannot remove the file'
                 if [ "$ours" = yes ] && [ -z "$(ls -A)" ]; then emptied="${emptied-}${path%/*}$tab"; fi

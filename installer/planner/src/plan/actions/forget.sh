@@ -6,6 +6,7 @@ for kept in /run/calico-mesos-install/sysctl/*; do
 done
 rm -rf /run/calico-mesos-install || exit
 rm -rf -- "$1/pending" "$1/unfinished" "$1/launches" "$1/runs" "$1/original" "$1/passwords" "$1/transfer" "$2" || exit
+[ ! -d "$1/unpackaged" ] || find "$1/unpackaged" -type d -empty -delete || exit
 # Remember which remaining data directories the tool created, for a later installation.
 sed -n 's|^ *"\(/.*\)": false,\{0,1\}$|\1|p' "$1/receipt.json" 2>/dev/null | while read -r folder; do
     [ ! -e "$folder" ] || printf '"%s": false\n' "$folder"

@@ -6,6 +6,7 @@
 mod arm;
 mod await_healthy;
 mod confirm;
+mod disable;
 mod drain;
 mod enable;
 mod files;
@@ -47,6 +48,7 @@ mod write_file;
 pub use arm::{Arm, Kept};
 pub use await_healthy::AwaitHealthy;
 pub use confirm::Confirm;
+pub use disable::Disable;
 pub use drain::Drain;
 pub use enable::Enable;
 pub use forget::Forget;
@@ -158,6 +160,8 @@ pub enum Action {
     SetPolicy(SetPolicy),
     /// Enables a unit, so that it starts at boot.
     Enable(Enable),
+    /// Disables a unit without stopping it.
+    Disable(Disable),
     /// Moves the tasks of a unit's service to other hosts before a restart that would kill them.
     Drain(Drain),
     /// Runs the operator's command before a reboot.
@@ -289,6 +293,7 @@ macro_rules! kind {
             Action::Set($kind) => $kind,
             Action::SetPolicy($kind) => $kind,
             Action::Enable($kind) => $kind,
+            Action::Disable($kind) => $kind,
             Action::Drain($kind) => $kind,
             Action::RunCommand($kind) => $kind,
             Action::Reboot($kind) => $kind,

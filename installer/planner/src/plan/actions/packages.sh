@@ -75,6 +75,30 @@ printf '%s' "$expected" | while read -r name _; do rpm -q --configfiles "$name" 
     mkdir -p -- "$kept${file%/*}" && cp -a -- "./${file##*/}" "$kept$file" || exit
 done || fail "cannot write to $kept"
 
+# rpm overwrites files that no package owns, such as a program that was copied to /usr/bin. They return when the package is removed.
+unpackaged=$state/unpackaged
+keep_unpackaged() (
+    package=$(rpm -qp --nodigest --nosignature --qf '%{NAME}' "$1" 2>/dev/null) || exit 0
+    copies=$unpackaged/$package
+    # After an interrupted transaction, the files may already be the package's.
+    if [ -d "$copies" ] || rpm -q "$package" >/dev/null 2>&1; then exit 0; fi
+    umask 077
+    rm -rf -- "$copies~" && mkdir -p -- "$copies~" || exit
+    rpm -qpl --nodigest --nosignature "$1" | while read -r file; do
+        [ -f "$file" ] && ! rpm -qf -- "$file" >/dev/null 2>&1 && enter "${file%/*}" && [ "$ours" = yes ] || continue
+        mkdir -p -- "$copies~${file%/*}" && cp -a -- "./${file##*/}" "$copies~$file" || exit
+    done && mv -T -- "$copies~" "$copies"
+)
+
+restore_unpackaged() (
+    copies=$unpackaged/$1
+    if [ ! -d "$copies" ] || rpm -q "$1" >/dev/null 2>&1; then exit 0; fi
+    umask 022
+    find "$copies" ! -type d -printf '/%P\n' | while read -r file; do
+        enter "${file%/*}" make && [ "$ours" = yes ] && mv -fT -- "$copies$file" "./${file##*/}" || exit
+    done
+)
+
 # note_requirements SINCE BEFORE: records the newly installed dependencies, for `reset`. These are the packages installed after
 # the time SINCE, in the same transaction as an expected package, that neither are in the list BEFORE nor obsolete one that is.
 note_requirements() {
@@ -129,6 +153,7 @@ lifted=$(lift_hold "$state/unheld.conf") || fail "cannot write to $state"
 (
     if [ -n "$drops" ]; then rpm -e --nodeps $drops </dev/null || exit; fi
     if [ -n "$installs" ]; then
+        for upload in $uploads; do keep_unpackaged "$upload" || fail "cannot write to $unpackaged"; done
         since=$(date +%s) before=$(rpm -qa --nodigest --nosignature --qf '%{NAME}\n') || exit
         install_all "$@" </dev/null
         status=$?
@@ -139,6 +164,10 @@ lifted=$(lift_hold "$state/unheld.conf") || fail "cannot write to $state"
     if [ -n "$removes" ]; then rpm -e --allmatches $removes </dev/null || exit; fi
     if [ -n "$unneeded" ]; then remove_unneeded $unneeded </dev/null || exit; fi
     if [ -n "$reinstalls" ]; then "$manager" -y "$@" reinstall $reinstalls </dev/null || exit; fi
+    for name in $removes $unneeded; do
+        restore_unpackaged "$name" || fail "cannot restore the files that $name replaced; they are in $unpackaged/$name"
+    done
+    [ ! -d "$unpackaged" ] || find "$unpackaged" -type d -empty -delete
 )
 status=$?
 rm -f -- "$state/unheld.conf"

@@ -17,6 +17,9 @@ pub struct RemoveFile {
     pub path: HostPath,
     /// Whether a backup is kept.
     pub backup: bool,
+    /// Whether this is instead a file of the site that competes with the tool's. `reset` restores it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub set_aside: bool,
     /// If set, the removal is deferred until just before this unit restarts.
     #[serde(skip)]
     pub held_by: Option<UnitName>,
@@ -28,7 +31,7 @@ pub struct RemoveFile {
 
 impl fmt::Display for RemoveFile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "remove {}", self.path)
+        write!(f, "{} {}", if self.set_aside { "set aside" } else { "remove" }, self.path)
     }
 }
 
@@ -50,7 +53,8 @@ impl ActionKind for RemoveFile {
     }
 
     fn remote(&self, run: &str) -> Remote<'_> {
-        let record = FileRecord::new("remove", &self.path).backup(self.backup);
+        let verb = if self.set_aside { "set-aside" } else { "remove" };
+        let record = FileRecord::new(verb, &self.path).backup(self.backup);
         record.remote(run, self.restarts.get())
     }
 

@@ -14,6 +14,10 @@ use config::desired::ManagedUnit;
 /// about a second. If it fails, the ensemble needs the stopped member back.
 const ELECTION_SECONDS: u32 = 15;
 
+/// systemd does not start the socket of a running service, so both restart in one command.
+const WITH_SOCKET: &str = r#"socket=${unit%.service}.socket
+if systemctl is-active -q -- "$socket"; then start "$socket"; else start; fi"#;
+
 /// Restarts a running unit after a change of a file or package that it uses.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Restart {
@@ -26,12 +30,16 @@ pub struct Restart {
     /// the election again.
     #[serde(skip)]
     pub steps_down: bool,
+    /// Whether the service's socket unit restarts too, if it is active. With the tool's command line, Docker deletes
+    /// that socket's file when it exits.
+    #[serde(skip)]
+    pub with_socket: bool,
 }
 
 impl Restart {
     /// Creates a restart that does not wait for the other members of an ensemble to be healthy.
     pub fn new(unit: UnitName) -> Self {
-        Self { unit, others: Payload::default(), steps_down: false }
+        Self { unit, others: Payload::default(), steps_down: false, with_socket: false }
     }
 
     /// The shell commands that wait until another member has become the leader; `None` unless `steps_down` is set.
@@ -73,7 +81,8 @@ impl ActionKind for Restart {
         // starts the unit.
         let stop = r#"mkdir -p -- "$state/pending" && : >"$state/pending/$unit" && systemctl stop -- "$unit" || exit"#;
         let script = self.election().map(|pause| format!("{stop}\n{pause}\nstart"));
-        start::invocation(&self.unit, &self.to_string(), script.as_deref())
+        let script = script.as_deref().or(self.with_socket.then_some(WITH_SOCKET));
+        start::invocation(&self.unit, &self.to_string(), script)
     }
 
     fn manual_step(&self, _host: &HostName) -> ManualStep {

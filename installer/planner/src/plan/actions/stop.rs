@@ -21,12 +21,15 @@ pub struct Stop {
     /// The script that removes what the service leaves behind.
     #[serde(skip)]
     pub cleanup: Payload<Option<Text>>,
+    /// A command to try while the unit still runs.
+    #[serde(skip)]
+    pub first: String,
 }
 
 impl Stop {
     /// Creates a stop that runs no cleanup script afterwards.
     pub fn new(unit: UnitName) -> Self {
-        Self { unit, cleanup: Payload::new(None) }
+        Self { unit, cleanup: Payload::new(None), first: String::new() }
     }
 
     /// Whether this step also runs a script that removes what the stopped service leaves behind.
@@ -51,7 +54,7 @@ impl ActionKind for Stop {
     }
 
     fn remote(&self, _run: &str) -> Remote<'_> {
-        let command = Command::bash(SCRIPT, [STATE_DIR, self.unit.as_str(), self.cleanup()]);
+        let command = Command::bash(SCRIPT, [STATE_DIR, self.unit.as_str(), self.cleanup(), &self.first]);
         Remote::Run(Invocation::new(self.to_string(), command))
     }
 

@@ -1,5 +1,7 @@
 # shellcheck shell=sh
-# Stops and disables a unit, even if its file no longer exists. $1: the state directory, $2: the unit, $3: its cleanup script.
+# Stops and disables a unit, even if its file no longer exists. $1: the state directory, $2: the unit, $3: its cleanup script,
+# $4: a command to try first.
+(eval "${4-}") </dev/null
 systemctl stop -- "$2" || exit
 (eval "${3-}") </dev/null || exit
 if [ "$(systemctl show -p UnitFileState -- "$2")" != UnitFileState= ]; then systemctl disable -- "$2" || exit; fi

@@ -43,6 +43,9 @@ pub struct WriteFile {
     /// Whether the write is deferred until all other steps of the run have succeeded.
     #[serde(skip)]
     pub is_last: bool,
+    /// For a flag of an agent that is taken over: whether the agent already runs with this value.
+    #[serde(skip)]
+    pub keeps_value: Option<bool>,
     /// The health checks of the other quorum members, which must pass before the write. They are stored in a copy of
     /// the `held_by` unit, and are used only if `held_by` is set.
     #[serde(skip)]

@@ -1,0 +1,61 @@
+//! Parses unit files and drop-ins, as far as is needed to compare them.
+
+/// The directives that give a service its arguments and environment, or have no effect on it.
+const COMPARED: [&str; 5] = ["Description", "Documentation", "Environment", "EnvironmentFile", "ExecStart"];
+
+/// The assignments of a file, in order.
+#[derive(Debug, Default)]
+pub(super) struct Directives(Vec<(String, String)>);
+
+impl Directives {
+    pub(super) fn parse(text: &[u8]) -> Self {
+        let text = String::from_utf8_lossy(text);
+        let lines = text.lines().map(str::trim).filter(|line| !line.starts_with(['#', ';']));
+        let text = Vec::from_iter(lines).join("\n").replace("\\\n", " ");
+        let pairs = text.lines().filter_map(|line| line.split_once('='));
+        Self(pairs.map(|(name, value)| (name.trim().to_owned(), value.trim().to_owned())).collect())
+    }
+
+    pub(super) fn has(&self, name: &str) -> bool {
+        self.values(name).next().is_some()
+    }
+
+    fn values(&self, name: &str) -> impl Iterator<Item = &str> {
+        self.0.iter().filter(move |(own, _)| own == name).map(|(_, value)| value.as_str())
+    }
+
+    /// The names of the variables in `Environment=`.
+    pub(super) fn variables(&self) -> impl Iterator<Item = String> {
+        let words = self.values("Environment").filter_map(shlex::split).flatten();
+        words.filter_map(|word| Some(word.split_once('=')?.0.to_owned()))
+    }
+
+    /// The other directives that `ours` does not have. Arguments and credentials are omitted, as they may be secret.
+    pub(super) fn missing_from(&self, ours: &Self) -> Vec<String> {
+        let is_ours = |name: &str, value: &str| {
+            ours.values(name).any(|own| own == value || own.split_whitespace().any(|word| word == value))
+        };
+        let shown = |(name, value): &(String, String)| match value.split_once([' ', '\t', ':']) {
+            Some((first, _)) if name.starts_with("Exec") || name.contains("Credential") => {
+                format!("{name:.40}={first:.100} …")
+            }
+            _ => format!("{name:.40}={value:.100}"),
+        };
+        let others = self.0.iter().filter(|(name, _)| !COMPARED.contains(&name.as_str()));
+        others.filter(|(name, value)| !is_ours(name, value)).map(shown).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn comments_and_continued_lines_are_no_directives() {
+        let text = "[Service]\n#ExecStart=/bin/a\nExecStop = /bin/b \\\n -p=hunter2\nEnvironment=\"A=b C=d\" E=f\nNice=5\nAfter=a";
+        let file = Directives::parse(text.as_bytes());
+        assert!(!file.has("ExecStart"));
+        assert_eq!(Vec::from_iter(file.variables()), ["A", "E"]);
+        assert_eq!(file.missing_from(&Directives::parse(b"After=a b")), ["ExecStop=/bin/b …", "Nice=5"]);
+    }
+}
