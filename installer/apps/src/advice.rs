@@ -11,6 +11,8 @@ use policy::Kind;
 /// Docker's built-in networks, in which a container has no Calico address.
 const BUILT_IN: [&str; 3] = ["bridge", "host", "none"];
 
+const ADDRESS_HOOK: &str = "task-address-hook";
+
 /// Mesos does this recursively, and does not run the container as that user (`updatePersistentVolumes` in
 /// src/slave/containerizer/docker.cpp of 0.28.2).
 pub(crate) const VOLUME_OWNER: &str = "at each start, Mesos gives all files of a volume to the app's `user`, or \
@@ -36,11 +38,11 @@ pub fn warnings(app: &AppDefinition, cluster: &Cluster) -> Vec<String> {
     // agent's address is used instead (src/docker/executor.cpp of Mesos 0.28.2).
     let has_command = items(&json["healthChecks"]).iter().any(|check| check["protocol"] == "COMMAND");
     let is_old = cluster.packages.get("mesos").is_some_and(|mesos| mesos.version.starts_with("0."));
-    if has_command && is_old && networks(json).next().is_some() {
+    if has_command && is_old && networks(json).next().is_some() && !has_address_hook(cluster) {
         warnings.push(format!(
             "{id} runs in Docker with a COMMAND health check, so Mesos and Mesos-DNS report the agent's \
-             address instead of the task's; remove the health check if clients find the application by DNS \
-             name"
+             address instead of the task's; if clients find the application by DNS name, remove the health \
+             check, or use the role `{ADDRESS_HOOK}` with the Mesos of release 0.28"
         ));
     }
     if app.has_volume() && marathon_role(cluster).is_none() {
@@ -50,6 +52,13 @@ pub fn warnings(app: &AppDefinition, cluster: &Cluster) -> Vec<String> {
         ));
     }
     warnings
+}
+
+/// Whether all agents with Docker networks load the hook that keeps the addresses of tasks.
+fn has_address_hook(cluster: &Cluster) -> bool {
+    let package = cluster.exports.get(ADDRESS_HOOK).and_then(|exports| exports.get("package"));
+    let mut agents = cluster.with_role("calico-libnetwork");
+    package.is_some_and(|name| !name.is_empty()) && agents.all(|host| host.has(ADDRESS_HOOK))
 }
 
 /// A note for a new Docker app that may work on its empty volume, and then fail at its first restart.

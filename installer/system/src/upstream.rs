@@ -2,7 +2,7 @@
 //! registry.
 //!
 //! The release is the built-in one with different URLs, so a source that it does not pin stays unpinned. Placeholders
-//! cannot be compiled, so the packages that are built from git get a spec that compiles nothing.
+//! cannot be compiled, so the packages with source code get a spec that compiles nothing.
 
 use std::io::{BufRead as _, BufReader};
 use std::net::TcpListener;
@@ -95,7 +95,7 @@ impl Upstream {
             let version = recipe["version"].as_str().unwrap().to_owned();
             for (name, source) in recipe["sources"].as_table_mut().unwrap() {
                 upstream.redirect(name, &version, source, !gone.contains(&name.as_str()));
-                if source["kind"].as_str() == Some("git") {
+                if matches!(source["kind"].as_str(), Some("git" | "folder")) {
                     let spec = upstream.data().join(format!("specs/{package}.spec.tera"));
                     fs_err::write(spec, format!("Name: {package}\n{SPEC}")).unwrap();
                 }
@@ -163,7 +163,7 @@ impl Upstream {
                 }
                 source["image"] = image.into();
             }
-            kind => assert_eq!(kind, "self", "there is no placeholder for {name}"),
+            kind => assert!(["self", "folder"].contains(&kind), "there is no placeholder for {name}"),
         }
     }
 

@@ -110,7 +110,10 @@ fn check(common: &Common, args: &Args) -> Result<Result<load::Loaded, Diagnostic
 /// another build of it from their own repositories.
 fn warn_of_provided_builds(cluster: &Cluster) {
     let used = cluster.roles.iter().filter(|role| cluster.with_role(role.name.as_str()).next().is_some());
-    let pairs = used.flat_map(|role| &role.requires).filter_map(|requirement| requirement.built_for.as_ref());
+    let pairs = used.flat_map(|role| {
+        let pairs = role.requires.iter().filter_map(|requirement| requirement.built_for.as_ref());
+        pairs.filter(|pair| cluster.selects(role, &pair.package))
+    });
     let pairs: BTreeSet<_> = pairs.map(|pair| (&pair.package, &pair.with)).collect();
     for (package, with) in pairs {
         if cluster.provided.contains(with) && !cluster.provided.contains(package) {

@@ -56,7 +56,7 @@ impl Selection {
 fn used(cluster: &Cluster) -> Result<Vec<String>, String> {
     let (mut used, mut unknown) = (BTreeSet::new(), BTreeSet::new());
     for role in cluster.hosts.iter().flat_map(|host| cluster.roles_of(host)) {
-        for package in role.all_packages() {
+        for package in role.all_packages().filter(|package| cluster.selects(role, package)) {
             let name = cluster.in_place_of(&package.value);
             if cluster.provided.contains(name) {
                 continue;

@@ -129,7 +129,7 @@ fn validate_lists_the_defaults_that_an_earlier_inventory_is_missing() {
     insta::assert_snapshot!(notes(include_str!("../stored/0.4.0/inventories/init.toml")), @r#"
     note: this inventory is missing these default settings (run `init` to see them explained):
       [[hosts]] roles = ["master", "state-copy"]
-      [[hosts]] roles = ["agent", "task-dns", "task-logs"]
+      [[hosts]] roles = ["agent", "task-dns", "task-logs", "task-address-hook"]
       [vars] docker_log_max_size = "10m"
       [vars] docker_only_mesos_dns = true
       [vars] marathon_options = { mesos_role = "marathon" }

@@ -83,7 +83,9 @@ pub(super) fn packages(cluster: &Cluster, inventory: &Inventory, diagnostics: &m
     };
     let (mut lacking, mut roles) = (BTreeSet::new(), Vec::new());
     for role in cluster.roles.iter().filter(|role| cluster.has(role.name.as_str())) {
-        for package in role.packages.iter().filter(is_lacking) {
+        for package in
+            role.packages.iter().filter(is_lacking).filter(|package| cluster.selects(role, package))
+        {
             lacking.insert(package.as_str());
             roles.push(role.name.as_str());
         }

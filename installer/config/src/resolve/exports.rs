@@ -10,7 +10,7 @@ use super::{Cluster, HostVars, ensemble};
 use crate::roles::{Catalogue, Role, RoleExport, Scope};
 use data::template::{Shape, Shared};
 use model::diagnostic::Diagnostics;
-use model::{RoleName, VarName};
+use model::{PackageName, RoleName, VarName};
 
 /// The values that roles provide to the templates of all roles, by role and name.
 pub type Exports = BTreeMap<RoleName, BTreeMap<VarName, String>>;
@@ -65,6 +65,17 @@ pub(super) fn all(cluster: &mut Cluster, vars: &HostVars, diagnostics: &mut Diag
         }
     }
     cluster.exports = of_cluster;
+}
+
+impl Cluster {
+    /// Whether hosts with `role` get this package of the role. An export with `selects_packages` can omit it, and does
+    /// so until it is rendered.
+    pub fn selects(&self, role: &Role, package: &PackageName) -> bool {
+        role.exports.iter().filter(|(_, export)| export.selects_packages).all(|(name, _)| {
+            let listed = self.exports.get(&role.name).and_then(|exports| exports.get(name));
+            listed.is_some_and(|listed| listed.split_whitespace().any(|word| word == package.as_str()))
+        })
+    }
 }
 
 /// Describes the names under `exports` in the template context, so that templates can be checked for unknown names. The

@@ -29,6 +29,10 @@ pub(crate) struct ExportSection {
     /// host in the inventory that has the role.
     #[serde(default)]
     pub(crate) first_host: bool,
+    /// For scope `cluster`: whether the value is a list of package names, separated by spaces. Of the role's `packages`
+    /// and `optional_packages`, hosts then get only these.
+    #[serde(default)]
+    pub(crate) selects_packages: bool,
     /// For built-in roles: whether built-in templates use this export. If so, the export is added automatically to a
     /// user's older copy of the role file that does not have it.
     #[serde(default)]
@@ -52,6 +56,8 @@ pub struct RoleExport {
     /// Whether the template of a cluster-wide export also sees per-host variables. Their values come from the first
     /// host in the inventory that has the role.
     pub first_host: bool,
+    /// Whether hosts get only those of the role's packages that the value lists.
+    pub selects_packages: bool,
     /// Whether this export of a built-in role is also added to an operator's copy of the role file, if that copy is
     /// older and does not define the export.
     pub in_copies: bool,
@@ -61,10 +67,15 @@ impl RoleExport {
     /// Parses the template of an export.
     ///
     /// # Errors
-    /// The template has a syntax error.
+    /// The template has a syntax error, or the keys contradict each other.
     pub(super) fn new(section: ExportSection) -> Result<Self, Diagnostic> {
-        let ExportSection { description, value, scope, first_host, in_copies } = section;
+        let ExportSection { description, value, scope, first_host, selects_packages, in_copies } = section;
+        if selects_packages && scope == Scope::Host {
+            let message = "an export with `selects_packages` must have one value for the cluster";
+            return Err(Diagnostic::new(&value.place, message).help("remove `scope`"));
+        }
         let template = Template::parse_in(&value, &value.place)?;
-        Ok(Self { description, vars: template.members("vars"), template, scope, first_host, in_copies })
+        let vars = template.members("vars");
+        Ok(Self { description, vars, template, scope, first_host, selects_packages, in_copies })
     }
 }

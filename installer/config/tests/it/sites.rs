@@ -3,6 +3,7 @@
 mod access;
 mod bgp;
 mod daemons;
+mod hooks;
 mod releases;
 
 use std::collections::BTreeMap;

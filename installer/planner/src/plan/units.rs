@@ -11,6 +11,7 @@ use config::tls;
 use facts::{Facts, ImageDigests, SettingFacts, UnitFacts, problems};
 use model::diagnostic::commas;
 use model::{HostPath, UnitName};
+use services::components;
 
 /// The steps that stop the units which earlier runs installed but no role requires any more. These steps come first in
 /// a plan, because a unit cannot be stopped properly once its unit file is removed.
@@ -164,11 +165,11 @@ fn of_unit(
             }
             let is_changed = !reasons.is_empty();
             if is_changed {
-                let action = match now.is_running() {
-                    true => Action::Restart(Restart::new(name())),
-                    false => Action::Start(Start { unit: name(), first: Payload::new(None) }),
-                };
-                step(action, reasons.join(", "));
+                let reason = reasons.join(", ");
+                match now.is_running() {
+                    true => step(Action::Restart(Restart::new(name())), with_outage(reason, unit)),
+                    false => step(Action::Start(Start { unit: name(), first: Payload::new(None) }), reason),
+                }
             }
             is_changed
         }
@@ -191,6 +192,15 @@ fn of_unit(
     }
     steps.extend(later);
     Ok(steps)
+}
+
+/// Adds what clients notice to the reason for a restart.
+fn with_outage(reason: String, unit: &ManagedUnit) -> String {
+    let component = components::ALL.iter().find(|component| component.role() == unit.role.as_str());
+    match component.and_then(|component| component.restart_outage()) {
+        Some(outage) => format!("{reason}; {outage}"),
+        None => reason,
+    }
 }
 
 /// Returns the special start procedure that the unit needs if its host has yet to join the ensemble. Returns `None` if

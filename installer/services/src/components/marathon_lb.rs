@@ -17,7 +17,7 @@ use facts::{HttpRequest, Question, json};
 
 const NAME: &str = "marathon-lb-apps";
 
-/// How long marathon-lb may take to notice a change. marathon-lb reads Marathon's event stream in blocks of 512 bytes,
+/// How long marathon-lb may take to notice a change. Version 1.3 reads Marathon's event stream in blocks of 512 bytes,
 /// so the latest event can stay unread. In that case it notices the change only when it reloads all applications, after
 /// 300 s without an event.
 const READS_AGAIN: Duration = Duration::from_secs(315);
@@ -27,6 +27,10 @@ pub(super) struct MarathonLb;
 impl Component for MarathonLb {
     fn role(&self) -> &'static str {
         "marathon-lb"
+    }
+
+    fn restart_outage(&self) -> Option<&'static str> {
+        Some("requests through this load balancer fail until it is back")
     }
 
     fn proofs(&self) -> &'static [NamedCheck] {

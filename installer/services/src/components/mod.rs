@@ -37,6 +37,11 @@ pub trait Component: Sync {
         Vec::new()
     }
 
+    /// What clients notice while the service restarts, for the plan.
+    fn restart_outage(&self) -> Option<&'static str> {
+        None
+    }
+
     /// Returns the procedure that moves the service's tasks to other hosts.
     ///
     /// `lists` are scripts that list tasks in the format of [`Tasks::listed_by`](config::desired::Tasks::listed_by). If

@@ -60,14 +60,36 @@ fn marathon_lb_on_a_host_of_its_own() {
     contracts::mesos_dns::holds(&lab);
 
     // Without Marathon the load balancer keeps its configuration.
-    let marathons =
-        |verb: &str| ["master-1", "agent-1"].map(|host| lab.on(host, &format!("systemctl {verb} marathon")));
-    marathons("stop");
+    marathons(&lab, "stop");
     let front = format!("http://{}:20005", lab.address(103));
     assert_eq!(lab.on("master-1", &format!("curl -sSf {front}")), ANSWER);
     contracts::marathon_lb::holds(&lab);
-    marathons("start");
+    marathons(&lab, "start");
     lab.run("plan", &["--detailed-exitcode"]).exit(0);
+
+    the_plan_announces_the_update_to_1_15(&mut lab);
+    marathons(&lab, "stop");
+    contracts::marathon_lb::holds_for_1_15(&lab);
+}
+
+fn marathons(lab: &Lab, verb: &str) {
+    for host in ["master-1", "agent-1"] {
+        lab.on(host, &format!("systemctl {verb} marathon"));
+    }
+}
+
+fn the_plan_announces_the_update_to_1_15(lab: &mut Lab) {
+    let image = "mesosphere/marathon-lb:v1.15.0";
+    lab.on("agent-2", "! rpm -q marathon-lb115-image");
+    lab.set("vars", "marathon_lb_version", "1.15");
+    lab.set("vars", "marathon_lb_image", image);
+    let run = lab.apply().exit(0);
+    let plan = run.events.iter().find(|event| event["type"] == "plan" && event["host"] == "agent-2").unwrap();
+    assert!(plan.to_string().contains("requests through this load balancer fail"), "{plan}");
+    assert_eq!(lab.on("agent-2", "docker ps --format '{{.Image}}'"), image);
+    let request = format!("curl -sSf http://{}:20005", lab.address(103));
+    assert_eq!(lab.eventually_on("master-1", "a response through the new version", &request), ANSWER);
+    assert!(lab.on("agent-2", CONFIG).contains("option redispatch 1"));
 }
 
 /// The last hop: HAProxy takes a request, by service port and by virtual host, and the task answers it.

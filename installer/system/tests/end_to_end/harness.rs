@@ -45,7 +45,7 @@ pub(crate) struct Lab {
 /// The roles of a master in `init`'s inventory.
 pub(crate) const DEFAULT_MASTER: [&str; 2] = ["master", "state-copy"];
 /// The roles of an agent in `init`'s inventory.
-pub(crate) const DEFAULT_AGENT: [&str; 3] = ["agent", "task-dns", "task-logs"];
+pub(crate) const DEFAULT_AGENT: [&str; 4] = ["agent", "task-dns", "task-logs", "task-address-hook"];
 
 fn init_inventory() -> toml::Table {
     text(&Command::new(TOOL).arg("init").output().unwrap().stdout).parse().unwrap()

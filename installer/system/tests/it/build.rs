@@ -28,7 +28,7 @@ fn the_lab_release_end_to_end() {
     let before = tool::stamps(&set);
     let again = tool.build_with_nothing_but_queries(&["--release", "lab", "--out", out.as_str(), "--json"]);
     assert_eq!(again.status, 0, "{}", again.stderr);
-    assert_eq!(again.summary()["packages"]["unchanged"], 14, "{}", again.stderr);
+    assert_eq!(again.summary()["packages"]["unchanged"], 16, "{}", again.stderr);
     assert_eq!(again.summary()["packages"]["built"], 0);
     assert_eq!(before, tool::stamps(&set), "a build with nothing to do leaves every file as it is");
 

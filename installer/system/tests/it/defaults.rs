@@ -12,9 +12,13 @@ use testkit::page::{Page, root};
 /// `init` writes these with the values that they have by default, so the examples leave them out.
 const UNCHANGED_DEFAULTS: [&str; 5] = ["agents_at_once", "confirm_within", "drain", "forks", "max_failures"];
 
+/// The examples have no load balancer.
+const BALANCER_VARS: &str = "vars.marathon_lb_";
+
 fn differences_of_example(inventory: &toml::Table) -> Vec<String> {
     let omitted = UNCHANGED_DEFAULTS.map(|key| format!("rollout.{key} is not set"));
-    differences_from_init(inventory).into_iter().filter(|line| !omitted.contains(line)).collect()
+    let matters = |line: &String| !omitted.contains(line) && !line.starts_with(BALANCER_VARS);
+    differences_from_init(inventory).into_iter().filter(matters).collect()
 }
 
 #[test]

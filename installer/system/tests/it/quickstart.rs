@@ -108,7 +108,7 @@ impl Drop for Checkout {
 #[test]
 fn from_nothing_it_locks_builds_and_boots_a_cluster_with_the_defaults_of_init() {
     // The cluster has no load balancer.
-    let checkout = Checkout::new(&["marathon-lb-image"]);
+    let checkout = Checkout::new(&["marathon-lb-image", "marathon-lb115-image"]);
     let (succeeded, said) = checkout.quickstart(&[]);
     assert!(succeeded && said.contains("trusted on first download") && said.contains("3 booted"), "{said}");
     assert!(said.contains("calico-mesos-install lab down"), "it does not say what to try next:\n{said}");

@@ -3,6 +3,7 @@
 # Debian 11 has Python 3.9, which cannot evaluate `|` between types.
 from __future__ import annotations
 
+import contextlib
 import subprocess
 import time
 from collections.abc import Callable
@@ -26,8 +27,8 @@ def passes(task: Any, check: dict[str, Any], docker: list[str]) -> bool:
     return subprocess.run([*limit, *command], capture_output=True, check=False).returncode == 0
 
 
-def watch(tasks: Callable[[], list[Any]], docker: list[str], changed: Callable[[], None]) -> None:
-    """Sets `healthy` of the running tasks. Before the first success, failures are within the grace period. Never returns."""
+def watch(tasks: Callable[[], list[Any]], docker: list[str], report: Callable[[Any, bool], None]) -> None:
+    """Reports the health of the running tasks. Before the first success, failures are within the grace period. Never returns."""
     while True:
         time.sleep(1)
         for task in tasks():
@@ -36,6 +37,6 @@ def watch(tasks: Callable[[], list[Any]], docker: list[str], changed: Callable[[
                 continue
             healthy = passes(task, check, docker)
             if healthy or task.healthy is not None:
-                task.healthy = healthy
                 task.next_check = time.monotonic() + check.get("intervalSeconds", 60)
-                changed()
+                with contextlib.suppress(FileNotFoundError):  # The task has exited meanwhile.
+                    report(task, healthy)

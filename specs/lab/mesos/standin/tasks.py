@@ -90,7 +90,8 @@ class Task:
         self.folder, self.record, self.app = folder, record, record["app"]
         self.id, self.unit = record["id"], f"mesos-{record['container']}.service"
         self.launching, self.killing, self.pid = False, False, None
-        self.healthy, self.next_check, self.stopping = None, 0.0, None
+        self.next_check, self.stopping, self.health_file = 0.0, None, f"{folder}/health.json"
+        self.healthy, self.reports_address = read_json(self.health_file) if os.path.exists(self.health_file) else (None, True)
         address = self.app["ipAddress"] or {}
         labels = [{"key": key, "value": value} for key, value in address.get("labels", {}).items()]
         # The arguments that identify the task to the plugin.
@@ -112,8 +113,7 @@ class Task:
         """Returns the task as in a master's /state. A task in the host's network has the host's address."""
         statuses, app, record = [dict(status) for status in self.record["statuses"]], self.app, self.record
         if self.state == "TASK_RUNNING":
-            # Docker's executor sends the result of a health check without the container's addresses.
-            own = [] if record["docker"] and self.healthy is not None else record["addresses"]
+            own = record["addresses"] if self.reports_address else []
             addresses = [{"ip_address": one} for one in own or [host_address]]
             statuses[-1] |= {} if self.healthy is None else {"healthy": self.healthy}
             statuses[-1]["container_status"] = {"network_infos": [{"ip_addresses": addresses}]}
@@ -130,7 +130,8 @@ class Tasks(dict):
     def __init__(self, flags, commands, identity, changed):
         super().__init__()
         self.flags, self.identity, self.changed, self.ended = flags, identity, changed, []
-        self.network, self.lock = Network(commands, bool(flags.names("hooks")), identity.hostname), threading.RLock()
+        self.network = Network(commands, "com_mesosphere_mesos_NetworkHook" in flags.names("hooks"), identity.hostname)
+        self.has_address_hook, self.lock = "calico_mesos_install_TaskAddressHook" in flags.names("hooks"), threading.RLock()
 
     def recover(self, agent):
         """Adopts the running tasks of this agent, and terminates those of former agents on this host."""
@@ -155,8 +156,16 @@ class Tasks(dict):
             elif not task.record["docker"] or not run(*docker(self.flags), "ps", "-qf", f"name={task.record['docker']}").stdout:
                 self.clear(task)
         threading.Thread(target=self.watch, daemon=True, name="tasks").start()
-        watching = (lambda: list(self.values()), docker(self.flags), self.changed)
+        watching = (lambda: list(self.values()), docker(self.flags), self.report_health)
         threading.Thread(target=health.watch, args=watching, daemon=True, name="health").start()
+
+    def report_health(self, task: Task, healthy: bool) -> None:
+        """Executors send a change of health without an address. Only a hook that knows the task adds it."""
+        if healthy != task.healthy:
+            is_recorded = self.has_address_hook and task.record.get("recorded_by_hook", False)
+            task.reports_address, task.healthy = is_recorded or task.record["container"] in self.network.known, healthy
+            write_json(task.health_file, [task.healthy, task.reports_address])
+            self.changed()
 
     def has_unreadable_groups(self, task):
         """Returns whether Docker names a process that is in a control group of version 2, which Mesos 0.28 cannot parse."""
@@ -180,6 +189,8 @@ class Tasks(dict):
         record["docker"] = f"mesos-{agent}.{number}" if needed == "docker" else None
         # If the module is inactive, tasks get the host's network without a warning, like in the real agent.
         record["own_network"] = bool(app["ipAddress"] is not None and needed == "mesos" and self.network.commands)
+        networks = {one["value"] for one in (container.get("docker") or {}).get("parameters") or [] if one["key"] in ("net", "network")}
+        record["recorded_by_hook"] = self.has_address_hook and (needed == "mesos" or bool(networks - {"bridge", "default"}))
         record["statuses"] = [{"state": "TASK_STAGING", "timestamp": time.time(), "message": ""}]
         task = Task(f"{work_dir}/meta/{place}", record)
         for folder in (record["sandbox"], f"{task.folder}/tasks/{name}"):

@@ -3,6 +3,7 @@
 mod backups;
 mod hosts;
 mod local;
+mod packages;
 mod restores;
 mod sites;
 mod streams;

@@ -127,6 +127,26 @@ fn a_definition_that_will_not_do_what_it_says_is_warned_of() {
 }
 
 #[test]
+fn a_checked_docker_task_gets_no_warning_where_the_hook_is_loaded() {
+    let docker = json!({"docker": {"image": "x", "parameters": [{"key": "net", "value": "edge"}]}});
+    let app =
+        json!({"id": "/a", "cmd": "true", "container": docker, "healthChecks": [{"protocol": "COMMAND"}]});
+    let app = AppDefinition::try_from(app).unwrap();
+    let hook = "'task-address-hook'";
+    for (provided, second_agent, count) in [("", hook, 0), ("'mesos'", hook, 1), ("", "", 1)] {
+        let world = World::of(&format!(
+            "cluster = {{ name = 'a', release = '0.28', containerizers = ['docker'] }}
+            packages.provided = [{provided}]
+            hosts = [
+                {{ name = 'a', address = '192.0.2.1', roles = ['master', 'agent', {hook}] }},
+                {{ name = 'b', address = '192.0.2.2', roles = ['agent', {second_agent}] }},
+            ]"
+        ));
+        assert_eq!(warnings(&app, &world.cluster).len(), count, "{provided}, {second_agent}");
+    }
+}
+
+#[test]
 fn a_full_pool_or_disk_fails_only_the_applications_that_it_stops() {
     let finding = |ip_address: Value, free_addresses: &str, full_directories: &str| {
         let mut world = World::of(&MASTERS.replace(r#"["mesos"]"#, r#"["mesos", "docker"]"#));

@@ -1,6 +1,7 @@
 //! Renders the desired state of every host.
 
 mod files;
+mod hooks;
 mod kind;
 mod lost;
 mod policy;
@@ -192,7 +193,7 @@ impl<'a> Work<'_, 'a> {
         let mut packages: BTreeMap<&PackageName, Vec<RoleName>> = BTreeMap::new();
         let mut required = BTreeSet::new();
         for role in &roles {
-            for package in role.all_packages() {
+            for package in role.all_packages().filter(|package| self.cluster.selects(role, package)) {
                 let package = self.cluster.in_place_of(&package.value);
                 packages.entry(package).or_default().push(role.name.clone());
             }
@@ -202,6 +203,7 @@ impl<'a> Work<'_, 'a> {
             }
         }
         self.reject_nested_files();
+        self.reject_unloaded_hooks();
         let packages: Vec<DesiredPackage> = packages
             .into_iter()
             .map(|(name, wanted_by)| DesiredPackage {

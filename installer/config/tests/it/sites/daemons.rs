@@ -436,3 +436,22 @@ fn docker_rotates_logs_only_on_request() {
     let options = " --log-opt=max-size=10m --log-opt=max-file=5";
     assert_eq!(unit("docker_log_max_size = '10m'"), unit("") + options);
 }
+
+#[test]
+fn the_balancer_gets_the_settings_of_its_version() {
+    let inventory = |vars: &str| {
+        SMALL.replace("\"agent\"", "\"agent\", \"marathon-lb\"").replace("[vars]", &format!("[vars]\n{vars}"))
+    };
+    let (version, image) = ("marathon_lb_version = '1.15'", "marathon_lb_image = 'site/marathon-lb:v1.15.0'");
+    for (vars, is_new) in [("", false), (image, false), (&format!("{version}\n{image}"), true)] {
+        let unit = file(&inventory(vars), "a1", "/etc/systemd/system/marathon-lb.service").unwrap();
+        assert_eq!(unit.contains("marathon-lb115.tar"), is_new, "{unit}");
+        for (name, is_used) in [("resync", is_new), ("backend-head", is_new), ("hosts", !is_new)] {
+            let path = format!("/etc/marathon-lb/{name}");
+            let is_written = file(&inventory(vars), "a1", &path).is_some();
+            assert_eq!((is_written, unit.contains(&path)), (is_used, is_used), "{path} with {vars}");
+        }
+    }
+    let errors = testkit::fixtures::resolve(&inventory(version), &Data::built_in()).1.to_string();
+    assert!(errors.contains("but the image is mesosphere/marathon-lb:v1.3.1"), "{errors}");
+}

@@ -20,7 +20,7 @@ fn a_new_cluster_is_closed_to_strangers() {
     let masters = if system::packages::release() == "lab" { 1 } else { 3 };
     let mut lab = Lab::with_defaults("access", masters, 3);
     lab.set_roles(STRANGER, &[]);
-    lab.set_roles("agent-2", &["agent", "task-dns", "task-logs", "marathon-lb"]);
+    lab.set_roles("agent-2", &["agent", "task-dns", "task-logs", "task-address-hook", "marathon-lb"]);
     lab.set("access", "from", vec![lab.address(1)]);
     lab.take_steps(&[
         ("install", install),

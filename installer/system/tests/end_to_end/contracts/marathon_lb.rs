@@ -4,8 +4,31 @@ use serde_json::json;
 
 use crate::harness::Lab;
 
-/// Both Marathons must be stopped: a web server takes the place of the second, to list a lost task.
+/// Version 1.3.
 pub(crate) fn holds(lab: &Lab) {
+    replace_the_second_marathon(lab);
+    it_gives_up_at_the_first_marathon_that_refuses(lab);
+    it_tries_all_addresses_of_one_name(lab);
+    a_lost_task_is_a_server_until_haproxy_checks_it(lab);
+    an_application_is_dropped_while_its_first_task_has_no_address(lab);
+    it_routes_by_the_id_of_an_application(lab);
+    lab.on("agent-1", "systemctl stop listed");
+}
+
+pub(crate) fn holds_for_1_15(lab: &Lab) {
+    replace_the_second_marathon(lab);
+    // It fails over and notices the change, although the web server sends no event.
+    let request = format!("curl -sSf http://{}:20006 | grep -x running", lab.address(103));
+    lab.eventually_on("master-1", "a response of the listed task", &request);
+    let config = lab.http("agent-2", 9090, "/_haproxy_getconfig");
+    assert!(config.contains("backend own-address_"), "a task without an address hides no other: {config}");
+    a_lost_task_is_a_server_until_haproxy_checks_it(lab);
+    it_routes_by_the_id_of_an_application(lab);
+    lab.on("agent-1", "systemctl stop listed");
+}
+
+/// Both Marathons must be stopped: a web server takes the place of the second, to list a lost task.
+fn replace_the_second_marathon(lab: &Lab) {
     let second = lab.address(102);
     let task = |state: &str, port: u16| json!({"id": state, "state": state, "host": second, "ports": [port], "ipAddresses": [{"ipAddress": second}]});
     let apps = json!({"apps": [{
@@ -29,13 +52,6 @@ pub(crate) fn holds(lab: &Lab) {
         format!("systemd-run -q --unit=listed python3 -m http.server -d /srv/listed -b {second} 8080");
     lab.on("agent-1", &format!("{files}; {serve}"));
     lab.eventually_on("agent-2", "the list", &format!("curl -sSf http://{second}:8080/v2/apps"));
-
-    it_gives_up_at_the_first_marathon_that_refuses(lab);
-    it_tries_all_addresses_of_one_name(lab);
-    a_lost_task_is_a_server_until_haproxy_checks_it(lab);
-    an_application_is_dropped_while_its_first_task_has_no_address(lab);
-    it_routes_by_the_id_of_an_application(lab);
-    lab.on("agent-1", "systemctl stop listed");
 }
 
 fn it_gives_up_at_the_first_marathon_that_refuses(lab: &Lab) {

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::harness::{DEFAULT_AGENT, Lab};
+use crate::harness::Lab;
 use testkit::eventually::{LIMIT, eventually};
 
 /// Records the calls of the network module, and passes them on.
@@ -24,7 +24,8 @@ fn mesos_and_net_modules() {
     lab.set("cluster", "containerizers", vec!["mesos", "docker"]);
     lab.set("vars", "marathon_options", toml::toml! { mesos_role = "db" });
     lab.set("vars", "task_log_megabytes", 1);
-    lab.set_roles("agent-1", &DEFAULT_AGENT);
+    // The role `task-address-hook` would hide which addresses Mesos reports by itself.
+    lab.set_roles("agent-1", &["agent", "task-dns", "task-logs"]);
     lab.apply().exit(0);
     lab.on("agent-1", PLUGIN);
 

@@ -11,7 +11,8 @@ fn the_inventory_of_init_selects_what_its_hosts_install() {
         let events = tool.run("sources list --inventory inventory.toml --json").ended(0).events();
         events.iter().filter_map(|event| event["name"].as_str()).collect::<Vec<_>>().join(" ")
     };
-    let used = "calico-mesos calico-node-image calicoctl etcd marathon mesos mesos-dns net-modules zookeeper";
+    let used = "calico-mesos calico-node-image calicoctl etcd marathon mesos mesos-dns net-modules \
+                task-address-hook zookeeper";
     let with_docker = format!("calico-libnetwork-image {}", used.replace("etcd", "docker etcd"));
     assert_eq!(sources(&init), with_docker);
     let init = init.replace("[\"mesos\", \"docker\"]", "[\"mesos\"]");

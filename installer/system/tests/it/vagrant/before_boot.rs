@@ -88,7 +88,12 @@ fn existing_machines_keep_their_addresses() {
 
 #[test]
 fn linux_needs_its_programs_and_the_sources_of_its_cluster_before_a_machine_boots() {
-    let upstream = Upstream::without(&["docker", "calico-libnetwork-image", "marathon-lb-image"]);
+    let upstream = Upstream::without(&[
+        "docker",
+        "calico-libnetwork-image",
+        "marathon-lb-image",
+        "marathon-lb115-image",
+    ]);
     let (data, directory) = (upstream.data(), tempfile::tempdir().unwrap());
     let cache = data.with_file_name("cache");
     let with = |setting| {

@@ -19,7 +19,12 @@ const BUILDING_TOOL: &str =
 /// Provisions from the running first machine, which has this address and the tool's package, and is of no use afterwards.
 pub(crate) fn the_first_machine_builds(vagrant: &Vagrant, address: &str) {
     // The default cluster uses none of these.
-    let upstream = Upstream::without(&["docker", "calico-libnetwork-image", "marathon-lb-image"]);
+    let upstream = Upstream::without(&[
+        "docker",
+        "calico-libnetwork-image",
+        "marathon-lb-image",
+        "marathon-lb115-image",
+    ]);
     let directory = tempfile::tempdir().unwrap();
     let path = |name: &str| directory.path().join(name);
     let run = |command: &mut Command| {
