@@ -52,10 +52,18 @@ struct Hosts {
 }
 
 impl Contents {
-    /// Whether `inventory` has an agent with all the roles that these settings give one.
-    pub fn matches_agents_of(&self, inventory: &str) -> bool {
-        let has_roles = |hosts: &Hosts| self.agents.iter().all(|role| hosts.roles.contains(role));
-        toml::from_str::<Other>(inventory).is_ok_and(|other| other.hosts.iter().any(has_roles))
+    /// Adds those of the roles in `offered` that a host of `inventory` has, so that new hosts are like its own.
+    #[must_use]
+    pub fn with_roles_in_use(mut self, offered: &Self, inventory: &str) -> Self {
+        let hosts = toml::from_str::<Other>(inventory).map(|other| other.hosts).unwrap_or_default();
+        for (own, offered) in [(&mut self.masters, &offered.masters), (&mut self.agents, &offered.agents)] {
+            for role in offered {
+                if !own.contains(role) && hosts.iter().any(|host| host.roles.contains(role)) {
+                    own.push(role.clone());
+                }
+            }
+        }
+        self
     }
 
     /// Copies the host-independent settings from another inventory: the containerizers, `[rollout]`, `[access]`, `[tls]`,
@@ -200,13 +208,17 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn a_lab_with_the_roles_of_init_is_recognised() {
+    fn new_hosts_get_the_roles_of_init_that_the_lab_has() {
         let mut record = Record::new(LabId::of(Utf8Path::new("/x")), "172.24.197.0/24".parse().unwrap());
         record.grow(1, 1).unwrap();
         let like_init =
             contents("dist").with_settings_of(include_str!("../../../inventory.example.toml")).unwrap();
-        assert!(like_init.matches_agents_of(&inventory(&record, &like_init)));
-        assert!(!like_init.matches_agents_of(&inventory(&record, &contents("dist"))));
+        let mut like_earlier_init = like_init.clone();
+        like_earlier_init.agents.pop();
+        for lab in [&like_init, &like_earlier_init, &contents("dist")] {
+            let new = contents("dist").with_roles_in_use(&like_init, &inventory(&record, lab));
+            assert_eq!((&new.masters, &new.agents), (&lab.masters, &lab.agents));
+        }
     }
 
     #[test]

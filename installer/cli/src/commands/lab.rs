@@ -276,7 +276,10 @@ fn contents(common: &Common, args: &Up) -> Result<Contents, Failure> {
     }
     // Hosts that join a lab with the settings of `init` get its roles too.
     let existing = fs_err::read_to_string(args.dir.dir.join("inventory.toml")).unwrap_or_default();
-    Ok(with_init.ok().filter(|settings| settings.matches_agents_of(&existing)).unwrap_or(contents))
+    Ok(match with_init {
+        Ok(offered) => contents.with_roles_in_use(&offered, &existing),
+        Err(_) => contents,
+    })
 }
 
 fn with_settings_of_init(contents: Contents, data: &data::Data) -> Result<Contents, Failure> {
