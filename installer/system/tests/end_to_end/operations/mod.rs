@@ -1,5 +1,7 @@
 //! Operating a cluster: reboots, patches, diagnosis, private registries, and the operator's own applications.
 
+mod addresses;
+mod databases;
 pub(crate) mod definitions;
 mod diagnosis;
 mod names;
@@ -20,6 +22,8 @@ fn a_cluster_is_supplied_patched_and_diagnosed() {
     names::tasks_resolve_the_clusters_and_the_sites_names(&lab);
     names::outlast_an_election(&lab);
     registry::calico_and_tasks_pull_with_ca_and_login(&mut lab);
+    addresses::names_outlast_a_restart_of_the_agent_and_a_change_of_health(&lab);
+    databases::wait_for_their_data(&lab);
     patching::an_upgrade_leaves_the_release_alone(&lab);
     diagnosis::a_full_disk_is_named(&lab);
     reboots::a_host_that_does_not_return_stops_the_run(&lab);
