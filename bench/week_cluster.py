@@ -3,7 +3,6 @@
 import dataclasses
 import json
 import subprocess
-import threading
 import time
 from typing import Any
 
@@ -14,12 +13,14 @@ RECORDS = "/var/tmp/week"
 # The seconds after which a client counts a request as failed.
 DEADLINE = 5
 CLIENTS = 4
+WEB_SERVICES = ["web", "docker-web"]
+BY_NAME = [*WEB_SERVICES, "database"]
 # The image is empty, and gets Python from its host.
 IMAGE = "localhost/week:1"
 MOUNTS = [f"{path}:{path}:ro" for path in ("/bin", "/etc/alternatives", "/lib", "/lib64", "/usr")] + [f"{RECORDS}:{RECORDS}"]
 POLICY = {
     "netgroups": {"services": {"inbound": ["allow tcp to ports 8000"]}, "clients": {}},
-    "networks": {"docker-clients": {}},
+    "networks": {"docker-services": {"inbound": ["allow tcp to ports 8000"]}, "docker-clients": {}},
 }
 App = dict[str, Any]
 
@@ -29,14 +30,24 @@ def python_app(name: str, program: str, **env: str) -> App:
     return {"id": f"/{name}", "cmd": 'exec python3 -I -S -c "$PROGRAM"', "env": env, "instances": 2, "cpus": 0.2, "mem": 128}
 
 
-def web(version: str, instances: int = 2, linger: int = 2) -> App:
+def in_docker(app: App, network: str) -> App:
+    parameters = [{"key": "net", "value": network}, *({"key": "volume", "value": mount} for mount in MOUNTS)]
+    container = {"type": "DOCKER", "docker": {"image": IMAGE, "parameters": parameters}}
+    return app | {"id": app["id"].replace("/", "/docker-"), "container": container}
+
+
+def web_services(version: str, instances: int = 2, linger: int = 2) -> list[App]:
+    """One in each containerizer. The load balancer serves the first."""
     check = {"protocol": "COMMAND", "command": {"value": "curl -sf -m 4 http://127.0.0.1:8000/"}}
-    return python_app("web", "web.py", VERSION=version, LINGER=str(linger)) | {
+    web = python_app("web", "web.py", VERSION=version, LINGER=str(linger)) | {
         "instances": instances,
-        "ipAddress": {"groups": ["services"], "discovery": {"ports": [{"number": 8000, "name": "http", "protocol": "tcp"}]}},
-        "labels": {"HAPROXY_GROUP": "external", "HAPROXY_0_VHOST": "web.site.test"},
         "healthChecks": [check | {"intervalSeconds": 5, "timeoutSeconds": 4, "gracePeriodSeconds": 30}],
     }
+    balanced = {
+        "ipAddress": {"groups": ["services"], "discovery": {"ports": [{"number": 8000, "name": "http", "protocol": "tcp"}]}},
+        "labels": {"HAPROXY_GROUP": "external", "HAPROXY_0_VHOST": "web.site.test"},
+    }
+    return [web | balanced, in_docker(web, "docker-services")]
 
 
 def database() -> App:
@@ -53,9 +64,7 @@ def database() -> App:
 def clients(balancer: str) -> list[App]:
     client = python_app("client", "client.py", RECORDS=RECORDS, DEADLINE=str(DEADLINE), BALANCER=balancer)
     client["constraints"] = [["hostname", "UNIQUE"]]
-    parameters = [{"key": "net", "value": "docker-clients"}, *({"key": "volume", "value": mount} for mount in MOUNTS)]
-    container = {"type": "DOCKER", "docker": {"image": IMAGE, "parameters": parameters}}
-    return [client | {"ipAddress": {"groups": ["clients"]}}, client | {"id": "/docker-client", "container": container}]
+    return [client | {"ipAddress": {"groups": ["clients"]}}, in_docker(client, "docker-clients")]
 
 
 @dataclasses.dataclass(frozen=True, order=True)
@@ -88,13 +97,13 @@ class Cluster(LikeInit):
         return sorted(Request(*json.loads(line)) for line in lines)
 
     def await_served(self, version: str, targets: list[str]) -> None:
-        """Waits until all clients reach the targets without a failure, and get this version of the web service."""
+        """Waits until all clients reach the targets without a failure, and get this version of the web services."""
         end = time.time() + 120
         while True:
             since = time.time()
             time.sleep(3)
             requests = [request for request in self.requests(since) if request.target in targets]
-            wrong = [request for request in requests if not request.ok or request.target == "web" and request.text != version]
+            wrong = [request for request in requests if not request.ok or request.target != "database" and request.text != version]
             served = {(request.client, request.target) for request in requests}
             if not wrong and len(served) == CLIENTS * len(targets):
                 return
@@ -116,25 +125,17 @@ class Cluster(LikeInit):
         tasks = (task for framework in state.get("frameworks", []) for task in framework["tasks"])
         return [names[task["slave_id"]] for task in tasks if task["name"] == app]
 
+    def await_masters(self) -> None:
+        """Waits until Marathon has registered with a leading master, and all services are healthy."""
+        end = time.time() + 300
+        while not any(framework["active"] for framework in self.state().get("frameworks", [])) or self.run("status")[0] != 0:
+            if time.time() > end:
+                raise Violation("the masters have not recovered within five minutes")
+            time.sleep(3)
 
-class Registrations(threading.Thread):
-    """Records the times at which the leading master is new or absent, or is missing an agent or Marathon."""
-
-    def __init__(self, cluster: Cluster) -> None:
-        super().__init__(daemon=True)
-        self.cluster = cluster
-        self.stopped = threading.Event()
-        self.without_agent: list[float] = []
-        self.without_marathon: list[float] = []
-
-    def run(self) -> None:
-        election = self.cluster.state().get("elected_time")
-        while not self.stopped.wait(0.5):
-            asked, state = time.time(), self.cluster.state()
-            if state and state["elected_time"] != election:
-                election = state["elected_time"]
-                self.without_agent.append(election)
-            if len(state.get("slaves", [])) < len(self.cluster.hosts("agent")):
-                self.without_agent.append(asked)
-            if not state.get("frameworks"):
-                self.without_marathon.append(asked)
+    def balancer_restarts(self, since: float) -> list[tuple[float, float]]:
+        """For each restart, the times at which systemd began to stop the load balancer, and had started it again."""
+        [host] = self.hosts("marathon-lb")
+        journal = self.on(host, f"journalctl -q -o short-unix --since @{since:.0f} _PID=1 UNIT=marathon-lb.service")[1].splitlines()
+        stops, starts = ([float(line.split()[0]) for line in journal if f": {verb} " in line] for verb in ("Stopping", "Started"))
+        return [(stop, min((start for start in starts if start > stop), default=stop)) for stop in stops]

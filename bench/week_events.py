@@ -7,10 +7,11 @@ import subprocess
 import time
 
 from lab import Violation
-from week_cluster import POLICY, Cluster, clients, database, web
+from week_cluster import BY_NAME, POLICY, WEB_SERVICES, Cluster, clients, database, web_services
 
 # The seconds for which a state is kept, so that clients meet it.
 DWELL = 10
+BALANCER_OUTAGE = "requests through this load balancer fail"
 
 
 class Week:
@@ -23,6 +24,8 @@ class Week:
         self.version = "1"
         # The agents whose drain a plan has announced during the current event.
         self.drained: set[str] = set()
+        self.is_balancer_restart_announced = False
+        self.targets = list(BY_NAME)
 
     def install(self, agents: int, has_balancer: bool) -> None:
         balancer = ""
@@ -31,10 +34,11 @@ class Week:
             name, host = list(self.spare.items())[-1]
             host["roles"], balancer = ["marathon-lb", "calico-node"], host["address"]
             self._add(name)
+            self.targets.append("balancer")
         self._change("apply")
         self.cluster.prepare_agents()
-        self.cluster.launch([database(), web(self.version), *clients(balancer)])
-        self.cluster.await_served(self.version, ["web", "database", *(["balancer"] if balancer else [])])
+        self.cluster.launch([database(), *web_services(self.version), *clients(balancer)])
+        self.cluster.await_served(self.version, self.targets)
 
     def _add(self, *hosts: str) -> None:
         self.cluster.inventory["hosts"] += map(self.spare.pop, hosts)
@@ -43,17 +47,23 @@ class Week:
         events = [json.loads(line) for line in self.cluster.must(command, "--yes", *options).splitlines() if line.startswith("{")]
         if not events[-1]["changes"]:
             raise Violation(f"`{command}` changed nothing")
-        plans = (event for event in events if event["type"] == "plan")
+        plans = [event for event in events if event["type"] == "plan"]
+        self.is_balancer_restart_announced |= any(BALANCER_OUTAGE in step["reason"] for plan in plans for step in plan["steps"])
         self.drained |= {plan["host"] for plan in plans if any(step["action"] == "drain" for step in plan["steps"])}
 
     def _deploy(self, linger: int = 2) -> None:
         self.version = str(int(self.version) + 1)
-        self.cluster.launch([web(self.version, linger=linger)])
+        self.cluster.launch(web_services(self.version, linger=linger))
 
     def _deploy_and_go_back(self, broken: str) -> None:
-        self.cluster.launch([web(broken)], "--timeout", f"{2 * DWELL}s", expected=1)
-        self.cluster.launch([web(self.version)], "--force")
-        self.cluster.launch([web(broken)], "--timeout", f"{4 * DWELL}s", "--rollback-on-failure", expected=1)
+        self.cluster.launch(web_services(broken), "--timeout", f"{2 * DWELL}s", expected=1)
+        self.cluster.launch(web_services(self.version), "--force")
+        self.cluster.launch(web_services(broken), "--timeout", f"{4 * DWELL}s", "--rollback-on-failure", expected=1)
+
+    def _on_master(self, script: str) -> None:
+        if not self.cluster.on("master-1", script)[0]:
+            raise Violation(f"`{script}` failed on master-1")
+        self.cluster.await_masters()
 
     def strict(self) -> None:
         self.cluster.must("status", "--strict")
@@ -69,11 +79,11 @@ class Week:
         self._deploy()
 
     def restart(self) -> None:
-        self.cluster.must("apps restart", "/web")
+        self.cluster.must("apps restart", *(f"/{name}" for name in WEB_SERVICES))
 
     def scale(self) -> None:
         for instances in (4, 2):
-            self.cluster.launch([web(self.version, instances)])
+            self.cluster.launch(web_services(self.version, instances))
 
     def back_up(self) -> None:
         file = self.cluster.folder / "week.backup"
@@ -85,6 +95,9 @@ class Week:
 
     def never_listen(self) -> None:
         self._deploy_and_go_back("never-listens")
+
+    def respond_500(self) -> None:
+        self._deploy_and_go_back("responds-500")
 
     def missing_name(self) -> None:
         """The clients look one up every second."""
@@ -128,11 +141,25 @@ class Week:
         self.cluster.inventory["vars"]["mesos_master_flags"]["offer_timeout"] = "10mins"
         self._change("apply")
 
+    def restart_marathon(self) -> None:
+        self._on_master("systemctl restart marathon")
+
+    def stop_zookeeper(self) -> None:
+        self._on_master("systemctl stop zookeeper && sleep 30 && systemctl start zookeeper")
+
+    def power_off_master(self) -> None:
+        """The deployment shows whether names and the load balancer follow changes again."""
+        self.cluster.lab("power-off", "master-1", check=True)
+        time.sleep(120)
+        self.cluster.lab("up", check=True)
+        self.cluster.await_masters()
+        self._deploy()
+
     def three_masters(self) -> None:
         self._add("master-2", "master-3")
         self._change("apply")
 
     def new_secret(self) -> None:
         file = self.cluster.folder / self.cluster.inventory["access"]["secrets"]
-        file.write_text(re.sub(r"(?m)^mesos_agent_secret\b.*\n", "", file.read_text(), count=1))
+        file.write_text(re.sub(r"(?m)^(mesos_agent|marathon)_secret\b.*\n", "", file.read_text()))
         self._change("apply")

@@ -49,7 +49,10 @@ def attempt(request: Request) -> Result:
 def main() -> None:
     signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
     task, deadline = os.environ["MESOS_TASK_ID"], float(os.environ["DEADLINE"])
-    frequent: dict[str, Request] = {"web": lambda: get("web.marathon.mesos", 8000)}
+    frequent: dict[str, Request] = {
+        "web": lambda: get("web.marathon.mesos", 8000),
+        "docker-web": lambda: get("docker-web.marathon.mesos", 8000),
+    }
     if balancer := os.environ.get("BALANCER"):
         frequent["balancer"] = lambda: get(balancer, 80)
     each_second: dict[str, Request] = {

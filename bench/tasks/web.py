@@ -1,4 +1,4 @@
-"""Responds with VERSION on port 8000, and keeps doing so for LINGER seconds after SIGTERM. Two versions are broken."""
+"""Responds with VERSION on port 8000, and keeps doing so for LINGER seconds after SIGTERM. Three versions are broken."""
 
 import contextlib
 import math
@@ -10,6 +10,7 @@ import threading
 import time
 
 VERSION = os.environ["VERSION"]
+STATUS = "500 Internal Server Error" if VERSION == "responds-500" else "200 OK"
 closes_at = math.inf
 
 
@@ -22,7 +23,7 @@ def respond(connection: socket.socket) -> None:
     with connection, contextlib.suppress(OSError):
         connection.settimeout(5)
         connection.recv(4096)
-        connection.sendall(f"HTTP/1.0 200 OK\r\n\r\n{VERSION}".encode())
+        connection.sendall(f"HTTP/1.0 {STATUS}\r\n\r\n{VERSION}".encode())
 
 
 if VERSION == "crashes":
