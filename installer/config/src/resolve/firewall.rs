@@ -165,11 +165,19 @@ impl Cluster {
         let has_server = |name: &Spanned<RoleName>| {
             self.roles.with_included(name, &self.containerizers).iter().any(|role| role.name == server.name)
         };
+        // A role that runs only on the server's hosts needs no rule of its own if those are admitted.
+        let admits_servers =
+            self.clients(port).any(|client| matches!(client, Client::Role(name) if *name == server.name));
+        let is_beside_server = |role: &Role| {
+            let mut needs = role.needs.iter().filter(|need| need.containerizer.is_none());
+            needs.any(|need| need.on == Where::Host && need.role.value == server.name)
+        };
         let is_client = |role: &&Role| {
             self.clients(port).any(|client| match client {
                 Client::Role(name) => *name == role.name,
                 Client::Hosts => role.name.as_str() == ROLE,
                 Client::Tasks => role.runs_tasks(),
+                Client::Dependents if admits_servers && is_beside_server(role) => false,
                 Client::Dependents => {
                     let needs = role.needs.iter().filter(|need| need.on == Where::Cluster);
                     needs.map(|need| &need.role).chain(&role.calls).any(has_server)

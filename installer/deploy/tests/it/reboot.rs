@@ -160,6 +160,13 @@ fn the_plan_of_a_single_master_names_the_outage() {
     assert!(reason(1).contains(outage), "{}", reason(1));
     assert!(reason(1).contains("task names will not resolve"), "{}", reason(1));
     assert_eq!(reason(3), "rolling reboot");
+
+    let (bench, desired) = Bench::installed(
+        r#"cluster = { name = "demo", release = "lab", containerizers = ["mesos"] }
+        hosts = [{ name = "m1", address = "10.0.0.1", roles = ["master", "state-copy"] }]"#,
+    );
+    let done = Site { bench, desired }.reboot("m1").unwrap();
+    assert!(done.plans[0].steps[1].reason.ends_with("no other host can take over"), "the names stay");
 }
 
 #[test]

@@ -45,6 +45,14 @@ fn mesos_dns_reads_and_needs_the_copy_only_if_masters_have_it() {
 }
 
 #[test]
+fn no_file_mentions_the_role_in_a_cluster_without_it() {
+    let host = master(&format!("access.firewall = 'nftables'\n{INVENTORY}"), &Data::built_in());
+    for (path, file) in &host.files {
+        assert!(!file.content.contains("state-copy"), "{path}");
+    }
+}
+
+#[test]
 fn an_older_copy_of_the_dns_role_gets_the_dependency() {
     let (mut data, path) = (Data::built_in(), "roles/mesos-dns.toml");
     let text = data.text(path).unwrap().text().to_owned();
