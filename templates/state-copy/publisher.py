@@ -6,13 +6,14 @@ Mesos-DNS keeps its records if a response is not JSON, and tries the next master
 """
 
 import argparse
+import asyncio
 import contextlib
+import gc
 import gzip
 import http.client
-import http.server
 import json
 import os
-import socketserver
+import re
 import ssl
 import threading
 import time
@@ -24,6 +25,7 @@ Json = Dict[str, Any]
 PAUSE = 0.5
 MASTER_TIMEOUT = 20
 PEER_TIMEOUT = 1
+READER_TIMEOUT = 10
 # The longest wait after an election. A framework may never return.
 ELECTION_TIMEOUT = 90
 # The wait for the next agent of the registry. One whose secret was replaced exits, and systemd starts it 20 s later.
@@ -35,6 +37,7 @@ FOLLOWER_TIMEOUT = 30
 # Masters exit if they cannot recover the registry within a minute, so a new one may be first used after their second start.
 NEW_REGISTRY_AGE = 120
 
+MAX_REQUEST_BYTES = 8192
 STATE_PATH = "/master/state.json"
 ADDRESS_LABELS = ("Docker.NetworkSettings.IPAddress", "MesosContainerizer.NetworkSettings.IPAddress")
 NETWORK_ERRORS = (OSError, http.client.HTTPException)
@@ -218,52 +221,56 @@ class Publisher:
                 os.replace(f"{path}.new", path)
 
 
-class Server(socketserver.ThreadingTCPServer):
-    allow_reuse_address = True
-    daemon_threads = True
-    request_queue_size = 1024
+def http_response(status: str, body: bytes, headers: str = "") -> bytes:
+    return f"HTTP/1.0 {status}\r\nContent-Length: {len(body)}\r\n{headers}\r\n".encode() + body
+
+
+def respond(publisher: Publisher, request: str) -> bytes:
+    compressed = publisher.compressed
+    method, _, rest = request.partition(" ")
+    path = rest.partition(" ")[0]
+    if path == "/health" and publisher.is_ready:
+        return http_response("200 OK", b"it is ready\n")
+    if path not in ("/health", STATE_PATH, "/master/state"):
+        return http_response("404 Not Found", b"not found\n")
+    if path == "/health" or compressed is None:
+        return http_response("503 Service Unavailable", f"{publisher.status}\n".encode())
+    if method == "HEAD":
+        return http_response("200 OK", b"")
+    if re.search("(?im)^accept-encoding:.*gzip", request):
+        return http_response("200 OK", compressed, "Content-Encoding: gzip\r\n")
+    return http_response("200 OK", gzip.decompress(compressed))
+
+
+class Connection(asyncio.Protocol):
+    """Serves one request. With http.server, readers would cost more CPU time than making the copy."""
 
     def __init__(self, publisher: Publisher) -> None:
-        super().__init__((publisher.options.listen, publisher.options.port), Handler)
         self.publisher = publisher
+        self.request = ""
+
+    def connection_made(self, transport: Any) -> None:
+        self.transport = transport
+        self.timer = asyncio.get_event_loop().call_later(READER_TIMEOUT, transport.abort)
+
+    def data_received(self, data: bytes) -> None:
+        self.request += data.decode("latin-1")
+        if len(self.request) > MAX_REQUEST_BYTES:
+            self.transport.abort()
+        elif "\r\n\r\n" in self.request:
+            self.transport.write(respond(self.publisher, self.request))
+            self.transport.close()
+
+    def connection_lost(self, _: Optional[Exception]) -> None:
+        self.timer.cancel()
 
 
-class Handler(http.server.BaseHTTPRequestHandler):
-    server: Server
-    timeout = 10
-
-    def handle(self) -> None:
-        with contextlib.suppress(ConnectionError):
-            super().handle()
-
-    def do_GET(self) -> None:
-        publisher = self.server.publisher
-        compressed = publisher.compressed
-        if self.path == "/health" and publisher.is_ready:
-            self.respond(200, b"it is ready\n")
-        elif self.path not in ("/health", STATE_PATH, "/master/state"):
-            self.respond(404, b"not found\n")
-        elif self.path == "/health" or compressed is None:
-            self.respond(503, f"{publisher.status}\n".encode())
-        elif "gzip" in self.headers.get("Accept-Encoding", ""):
-            self.respond(200, compressed, is_compressed=True)
-        else:
-            self.respond(200, gzip.decompress(compressed))
-
-    def do_HEAD(self) -> None:
-        self.send_response(200 if self.server.publisher.compressed else 503)
-        self.end_headers()
-
-    def respond(self, status: int, body: bytes, is_compressed: bool = False) -> None:
-        self.send_response(status)
-        self.send_header("Content-Length", str(len(body)))
-        if is_compressed:
-            self.send_header("Content-Encoding", "gzip")
-        self.end_headers()
-        self.wfile.write(body)
-
-    def log_message(self, *_: Any) -> None:
-        """Every agent sends a request every second."""
+def serve(publisher: Publisher) -> int:
+    """Serves in a thread, and returns the port."""
+    loop, options = asyncio.new_event_loop(), publisher.options
+    server = loop.run_until_complete(loop.create_server(lambda: Connection(publisher), options.listen, options.port, backlog=1024))
+    threading.Thread(target=loop.run_forever, daemon=True).start()
+    return int(server.sockets[0].getsockname()[1])
 
 
 def main() -> None:
@@ -277,7 +284,9 @@ def main() -> None:
     parser.add_argument("--follow-health", action="store_true", help="if a name has healthy tasks, omit its others")
     parser.add_argument("--peer", action="append", default=[], metavar="ADDRESS", help="another master")
     publisher = Publisher(parser.parse_args())
-    threading.Thread(target=Server(publisher).serve_forever, daemon=True).start()
+    serve(publisher)
+    # By default, parsing one state triggers dozens of collections that find nothing.
+    gc.set_threshold(100_000)
     while True:
         began = time.monotonic()
         publisher.refresh()

@@ -10,6 +10,7 @@ import http.server
 import json
 import os
 import pathlib
+import socket
 import socketserver
 import sys
 import tempfile
@@ -71,7 +72,7 @@ class Publishing(unittest.TestCase):
             work_dir=directory.name, tls=False, follow_health=True, peer=[],
         )
         self.publisher = program.Publisher(self.options)
-        self.options.port = self.serve(program.Server(self.publisher)).server_address[1]
+        self.options.port = program.serve(self.publisher)
         self.elect("a", "b")
 
     def serve(self, server):
@@ -188,6 +189,13 @@ class Publishing(unittest.TestCase):
             self.assertEqual(self.after(1), ["web.1"])
             self.master.state = response
             self.assertIn("the master", self.after(1))
+
+    def test_an_incomplete_request_delays_no_other_reader(self):
+        with socket.create_connection(("127.0.0.1", self.options.port)) as slow:
+            slow.sendall(b"GET /health HTTP/1.0\r\n")
+            self.assertEqual(self.after(0), ["web.1"])
+            slow.sendall(b"\r\n")
+            self.assertIn(b"it is ready", slow.recv(999))
 
     def test_only_a_healthy_task_hides_others_of_its_name(self):
         self.tasks += [task("web.2", healthy=False), task("db.1"), task("web.3", "TASK_KILLING", healthy=True)]
