@@ -117,7 +117,7 @@ class Agent:
         """Returns the tasks as in an agent's /state, where each has an executor with the same ID."""
         executors: dict = {}
         for task in self.tasks.report()["tasks"]:
-            executors.setdefault(task["framework_id"], []).append({"id": task["id"], "tasks": [task]})
+            executors.setdefault(task["framework_id"], []).append({"id": task["id"], "tasks": [task], "queued_tasks": []})
         return [{"id": name, "name": name, "checkpoint": True, "executors": own} for name, own in executors.items()]
 
     def answer(self, method, path, body):
