@@ -72,7 +72,8 @@ pub struct MemoryHost {
     pub values: BTreeMap<FactName, String>,
     /// The names of the facts (values that scripts print on the host) whose scripts time out.
     pub unanswered: BTreeSet<FactName>,
-    /// Canned responses to queries other than health checks. The key is the line sent, the HTTP path or the script.
+    /// Canned responses to queries other than health checks. The key is the line sent, the script, or the HTTP
+    /// path, which may follow an address.
     pub lines: BTreeMap<String, String>,
     /// The results of connections to these ports. All others succeed.
     pub failing_ports: BTreeMap<u16, Answer>,
@@ -296,9 +297,12 @@ impl MemoryHost {
                     self.profiles.read(send).map_or(Answer::Nothing, |text| Answer::Bytes(text.into_bytes()))
                 }
             },
-            Question::Http(request) => self.lines.get(&request.path).map_or(Answer::Nothing, |body| {
-                Answer::Bytes(format!("HTTP/1.0 200 OK\r\n\r\n{body}").into_bytes())
-            }),
+            Question::Http(request) => {
+                let at_address = self.lines.get(&format!("{}{}", request.address, request.path));
+                at_address.or_else(|| self.lines.get(&request.path)).map_or(Answer::Nothing, |body| {
+                    Answer::Bytes(format!("HTTP/1.0 200 OK\r\n\r\n{body}").into_bytes())
+                })
+            }
             Question::Datagram { .. } => Answer::Nothing,
         };
         questions.iter().map(answer).collect()

@@ -78,11 +78,12 @@ set_up_docker() {
         put /etc/systemd/system/docker.service.d/$drop_in '[Service]' \
             ExecStart= "$dockerd --insecure-registry registry.site.test:5000 --label=site=prod"
     fi
-    cp site-forwarding.service /etc/systemd/system
-    start docker site-forwarding
+    start docker
 }
 
 set_up_calico() {
+    cp site-forwarding.service /etc/systemd/system
+    start site-forwarding
     install calicoctl /usr/bin
     cp calico.service calico-libnetwork.service /usr/lib/systemd/system
     [ "$HOSTNAME" != master-1 ] || calicoctl pool add 192.168.10.0/24 --nat-outgoing

@@ -10,7 +10,7 @@ use super::{Cluster, ClusterHost};
 use crate::client::{Client, cover_all_addresses, parse_network};
 use crate::desired::firewall::{Addresses, ROLE};
 use crate::inventory::FirewallKind;
-use crate::roles::{Audience, PortRef, Protocol, Role, RolePort, VarKind, Where};
+use crate::roles::{Audience, PortRef, Protocol, Role, RolePort, VarKind, Where, is_site_role};
 use model::diagnostic::{Diagnostic, Diagnostics, Spanned};
 use model::{HostName, PortRange, RoleName};
 
@@ -176,7 +176,10 @@ impl Cluster {
             self.clients(port).any(|client| match client {
                 Client::Role(name) => *name == role.name,
                 Client::Hosts => role.name.as_str() == ROLE,
-                Client::Tasks => role.runs_tasks(),
+                // A site role adds no set to the rules of clusters without it.
+                Client::Tasks => {
+                    role.runs_tasks() && (!is_site_role(&role.name) || self.has(role.name.as_str()))
+                }
                 Client::Dependents if admits_servers && is_beside_server(role) => false,
                 Client::Dependents => {
                     let needs = role.needs.iter().filter(|need| need.on == Where::Cluster);

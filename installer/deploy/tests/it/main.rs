@@ -10,6 +10,7 @@
 mod bench;
 mod checks;
 mod component;
+mod docker_restarts;
 mod draining;
 mod firewall;
 mod guard;
