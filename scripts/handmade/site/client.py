@@ -138,16 +138,28 @@ def print_state(deadline: float) -> None:
     print(json.dumps(found))
 
 
+def is_spread(app: Json) -> bool:
+    hosts = {task["host"] for task in app["tasks"]}
+    return len(hosts) == len(app["tasks"]) == len(urls(app)) == app["instances"] and not app["deployments"]
+
+
 def spread(deadline: float) -> None:
     """Kills tasks until no two instances share an agent. GROUP_BY does not ensure that, and UNIQUE would prevent drains."""
     while time.monotonic() < deadline:
         apps = applications()
-        uneven = [app for app in apps if len({task["host"] for task in app["tasks"]}) < app["instances"]]
+        uneven = [app for app in apps if not is_spread(app)]
         if apps and not uneven:
             return
         for app in uneven:
-            if len(urls(app)) > 1 and not app["deployments"]:
-                marathon("/v2/tasks/delete", "POST", {"ids": [min(urls(app))]})
+            running = urls(app)
+            if app["deployments"]:
+                continue
+            if len(app["tasks"]) > app["instances"]:
+                # Marathon 1.1 sometimes launches a second task with a volume.
+                surplus = min((task["id"] in running, task["id"]) for task in app["tasks"])[1]
+                marathon(f"/v2/apps{app['id']}/tasks/{surplus}?wipe=true", "DELETE")
+            elif len(running) > 1:
+                marathon("/v2/tasks/delete", "POST", {"ids": [min(running)]})
         time.sleep(1)
     sys.exit(f"the instances do not run on different agents: {state()}")
 
