@@ -154,10 +154,9 @@ struct Rule<'a> {
     tasks: BTreeMap<&'a str, usize>,
 }
 
-/// Whether an app's constraints on `field` allow its first task on `agent`.
-pub(crate) fn meets_constraints(app: &App, field: &str, agent: &Agent) -> bool {
-    let rules = app.constraints.iter().filter_map(|words| Rule::read(words));
-    rules.filter(|rule| rule.field == field).all(|rule| rule.allows(agent))
+/// Whether an app's constraints allow its first task on `agent`.
+pub(crate) fn meets_constraints(app: &App, agent: &Agent) -> bool {
+    app.constraints.iter().filter_map(|words| Rule::read(words)).all(|rule| rule.allows(agent))
 }
 
 /// What a constraint requires of its field, which is the agent's host name or one of its attributes.

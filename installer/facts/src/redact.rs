@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use base64::prelude::{BASE64_STANDARD_NO_PAD, Engine as _};
 use secrecy::ExposeSecret as _;
 
-pub use crate::secret_forms::MARK;
+pub use crate::secret_forms::{MARK, configuration};
 use crate::{Facts, secret_forms};
 use config::desired::DesiredHost;
 use config::resolve::Cluster;

@@ -53,6 +53,14 @@ static NAME: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new("^([A-Z]?[a-z
 static LONG_WORD: LazyLock<Option<Regex>> =
     LazyLock::new(|| Regex::new(&format!("(?m)^[A-Za-z0-9+/]{{64}}$|[A-Za-z0-9_-]{{{GENERATED},}}")).ok());
 
+/// Matches an assignment to a secret's name inside a value, as in JSON or Java's options.
+static EMBEDDED: LazyLock<Option<Regex>> =
+    LazyLock::new(|| Regex::new(r#"(?i)(pass|pwd|secret|token|credential|superdigest)[a-z_]*"? *[:=]"#).ok());
+
+/// Matches `USER:PASSWORD@`, with or without a scheme before it.
+static LOGIN: LazyLock<Option<Regex>> =
+    LazyLock::new(|| Regex::new(r"(?<user>[A-Za-z0-9_]):/?[^\s/]\S*@").ok());
+
 pub(crate) fn hide(mut text: String) -> String {
     let hide = |found: &Captures<'_>| {
         let part = |name: &str| found.name(name).map_or("", |part| part.as_str());
@@ -74,14 +82,31 @@ pub(crate) fn setting(name: &str, value: &str) -> String {
     let name = name.to_lowercase().replace(['-', '.'], "_");
     let is_secret =
         ["pass", "pwd", "secret", "token", "credential", "digest"].iter().any(|word| name.contains(word))
-            || name.ends_with("key");
+            || name.ends_with("key")
+            || name.ends_with("auth") && value.parse::<bool>().is_err();
     let is_file = value.trim_start_matches("file://").starts_with('/')
         && ["_file", "_path", "credential", "credentials", "tlskey"].iter().any(|end| name.ends_with(end));
-    let is_public = is_file || name.starts_with("launch_token") || name == "etcd_initial_cluster_token";
-    if is_secret && !is_public || value.to_lowercase().contains("superdigest=") {
+    let is_public = is_file
+        || ["attributes", "resources", "launch_token", "etcd_initial_cluster_token"]
+            .iter()
+            .any(|start| name.starts_with(start));
+    if is_secret && !is_public || EMBEDDED.as_ref().is_some_and(|form| form.is_match(value)) {
         return MARK.to_owned();
     }
-    hide(value.to_owned())
+    let without_login = LOGIN
+        .as_ref()
+        .filter(|_| !value.contains("@sha256:"))
+        .map(|form| form.replace_all(value, format!("${{user}}:{MARK}@")));
+    hide(without_login.as_deref().unwrap_or(value).to_owned())
+}
+
+/// A configuration file of the site without its passwords.
+pub fn configuration(text: &str) -> String {
+    let line = |line: &str| match line.trim_end().split_once('=') {
+        Some((name, value)) if setting(name, value) != value => format!("{name}={}\n", setting(name, value)),
+        _ => setting("", line),
+    };
+    hide(text.split_inclusive('\n').map(line).collect())
 }
 
 /// Whether a word looks like a secret that the tool generated. It must mix upper and lower case, because harmless IDs

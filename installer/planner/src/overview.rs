@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::checks::{Input, Subject};
 use crate::plan::{HostPlan, Interruption};
-use crate::takeover::{Line, differences, pool_lines};
+use crate::takeover::{Line, added_settings, differences, pool_lines};
 use config::resolve::Cluster;
 use facts::running::Program;
 use model::HostName;
@@ -76,7 +76,12 @@ fn changes(cluster: &Cluster, subject: &Subject<'_>) -> impl Iterator<Item = Set
         _ if value == subject.host.name.as_str() => "{host}".to_owned(),
         _ => value.replace(&format!("//{address}:"), "//{address}:"),
     };
-    differences(subject.desired, subject.facts).into_iter().map(move |difference| SettingChange {
+    let added = added_settings(subject.desired, subject.facts);
+    let mut shown = differences(subject.desired, subject.facts);
+    shown.retain(|it| it.planned.is_some() || !added.contains(&(it.program, it.setting.clone())));
+    // Wiring that only appears or disappears would bury the rows that need a decision.
+    shown.retain(|it| !it.is_derived || it.running.is_some() && it.planned.is_some());
+    shown.into_iter().map(move |difference| SettingChange {
         keep: Vec::from_iter(
             Line::keeping(&difference, subject.host, &cluster.roles).map(|line| line.to_string()),
         ),

@@ -18,6 +18,7 @@ pub struct App {
     pub id: String,
     pub(crate) instances: u64,
     pub(crate) cmd: Option<String>,
+    pub(crate) args: Option<Vec<String>>,
     pub(crate) user: Option<String>,
     pub(crate) cpus: f64,
     pub(crate) mem: f64,
@@ -274,11 +275,17 @@ impl App {
     }
 
     pub(crate) fn has_fixed_port(&self) -> bool {
+        self.fixed_ports().next().is_some()
+    }
+
+    pub(crate) fn fixed_ports(&self) -> impl Iterator<Item = u16> {
         let containers = std::iter::successors(self.container.as_ref(), |outer| outer.docker.as_deref());
-        let mut mapped = containers.flat_map(|container| container.port_mappings.iter().flatten());
-        let mut defined = self.port_definitions.iter().flatten();
-        mapped.any(|port| port.host_port > Some(0))
-            || self.require_ports && defined.any(|port| port.port > Some(0))
+        let mapped = containers.flat_map(|container| container.port_mappings.iter().flatten());
+        let defined = self.port_definitions.iter().flatten().filter(|_| self.require_ports);
+        mapped
+            .filter_map(|port| port.host_port)
+            .chain(defined.filter_map(|port| port.port))
+            .filter(|port| *port > 0)
     }
 
     /// The current failure, if the application itself caused it, rather than a lost or rebooted agent.

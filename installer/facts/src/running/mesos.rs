@@ -110,7 +110,8 @@ fn read(running: &mut Running, program: Program, body: &str) -> Option<State> {
 fn read_master(running: &mut Running, body: &str) -> Option<()> {
     let state = read(running, Program::MesosMaster, body)?;
     let agents = state.slaves.iter().map(|agent| Peer::new(&agent.pid, &agent.hostname));
-    let marathons = state.frameworks.iter().filter(|framework| framework.name == "marathon");
+    let marathons =
+        state.frameworks.iter().filter(|framework| framework.name.to_lowercase().contains("marathon"));
     let marathons = marathons.map(|marathon| Peer::new(&marathon.pid, &marathon.hostname));
     running.peers.extend(agents.chain(marathons).take(MOST).chain([Peer::new(&state.leader, "")]).flatten());
     Some(())

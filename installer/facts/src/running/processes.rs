@@ -93,6 +93,10 @@ fn add_process(running: &mut Running, process: &Items<'_>, inherited: &Settings)
         ..Service::default()
     };
     if program == Program::Etcd {
+        // A proxy is no member, and has no data.
+        if service.value("ETCD_PROXY").is_some_and(|mode| mode != "off") {
+            return;
+        }
         let directory = format!("{}.etcd", service.value("ETCD_NAME").unwrap_or("default"));
         service.settings.entry("ETCD_DATA_DIR".to_owned()).or_insert(directory);
     }

@@ -54,6 +54,10 @@ pub fn settings(program: Program, words: &[String], variables: &Settings) -> Set
     if let Some(options) = settings.get_mut("$JAVA_OPTS").filter(|_| program.is_java()) {
         *options = own_java_options(options);
     }
+    if let Some((_, server)) = variables.iter().find(|(name, _)| name.starts_with("server.")) {
+        let ports = ["peer port", "election port"].into_iter().zip(server.split([':', ';']).skip(1));
+        settings.extend(ports.map(|(name, port)| (name.to_owned(), port.to_owned())));
+    }
     if program == Program::MesosAgent {
         split_pairs(&mut settings, "attributes");
         split_pairs(&mut settings, "resources");

@@ -1,14 +1,17 @@
 //! Finds the running applications that a changed setting would stop.
 
 use super::{Input, Problem, Subject, at};
-use crate::takeover::{Difference, Line, differences};
+use crate::takeover::{Difference, Line, NETWORK_ISOLATOR, differences};
 use apps::Reliance;
 use apps::view::{App, apps_question};
 use config::resolve::Cluster;
 use facts::finding::Level;
 use facts::running::Program;
-use facts::{Answer, HttpRequest, Question};
+use facts::{Answer, Question};
 use model::diagnostic::few;
+
+/// The ports that an agent offers by default.
+const DEFAULT_PORTS: &str = "[31000-32000]";
 
 const USER_FILE: &str = "/etc/marathon/conf/mesos_user";
 
@@ -20,11 +23,14 @@ pub(super) fn question(cluster: &Cluster, subject: &Subject<'_>) -> Option<Quest
     if !is_risky && new_user(subject).is_none() {
         return None;
     }
-    apps_question(subject.host).or_else(|| {
-        let marathon = cluster.with_role("marathon").next()?;
-        let Question::Http(request) = apps_question(marathon)? else { return None };
-        Some(Question::Http(HttpRequest { address: marathon.address.to_string(), ..request }))
-    })
+    let marathon = [subject.host].into_iter().chain(&cluster.hosts).find(|host| host.runs("marathon"))?;
+    let Question::Http(mut request) = apps_question(marathon)? else { return None };
+    if marathon.name != subject.host.name {
+        request.address = marathon.address.to_string();
+    } else if let Some(running) = subject.facts.running.services.get(&Program::Marathon) {
+        request.port = running.value("http_port").and_then(|port| port.parse().ok()).unwrap_or(8080);
+    }
+    Some(Question::Http(request))
 }
 
 fn applications(
@@ -32,25 +38,30 @@ fn applications(
     subject: &Subject<'_>,
     answers: &[(Question, Answer)],
 ) -> Option<Vec<App>> {
-    let Some(question) = question(cluster, subject) else { return Some(Vec::new()) };
+    let question = question(cluster, subject)?;
     App::list(&answers.iter().find(|(asked, _)| *asked == question)?.1)
 }
 
 fn reliance<'a>(difference: &'a Difference, subject: &Subject<'a>) -> Option<Reliance<'a>> {
     let agent = subject.facts.running.services.get(&Program::MesosAgent).and_then(|it| it.value("hostname"));
     let field = |field: &'a str| Some(Reliance::Field { agent: agent?, host: subject.host, field });
-    let running = difference.running.as_deref();
+    let (running, planned) = (difference.running.as_deref(), difference.planned.as_deref());
+    let has_isolator = |list: Option<&str>| list.is_some_and(|list| list.contains(NETWORK_ISOLATOR));
     Some(match (difference.program, difference.setting.as_str()) {
         (Program::ZooKeeper, "dataDir" | "dataLogDir") => Reliance::Definitions,
         (Program::Etcd, "ETCD_DATA_DIR" | "ETCD_WAL_DIR") => Reliance::Addresses,
         (Program::CalicoNode, "$HOSTNAME") if running.is_some() => Reliance::Addresses,
         (Program::Marathon, "zk") if difference.moves_znode() => Reliance::Definitions,
-        (Program::Marathon, "mesos_role") => Reliance::Volumes,
-        (Program::Marathon, "mesos_user") if difference.planned.as_deref() != Some("root") => {
-            Reliance::DefaultUser
-        }
+        (Program::Marathon, "mesos_role") => Reliance::Role(running?),
+        (Program::Marathon, "mesos_user") if planned != Some("root") => Reliance::DefaultUser,
         (Program::Marathon, "env_vars_prefix") => Reliance::VariablePrefix(running.unwrap_or_default()),
         (Program::MesosAgent, "containerizers") if difference.is_lost() => Reliance::Docker { agent: agent? },
+        (Program::MesosAgent, "isolation") if has_isolator(running) && !has_isolator(planned) => {
+            Reliance::Isolator { agent: agent? }
+        }
+        (Program::MesosAgent, "resources/ports") => {
+            Reliance::Ports { agent: agent?, planned: planned.unwrap_or(DEFAULT_PORTS) }
+        }
         (Program::MesosAgent, "hostname") => field("hostname")?,
         (Program::MesosAgent, setting) => field(setting.strip_prefix("attributes/")?)?,
         _ => return None,
@@ -84,15 +95,16 @@ fn stopped(
         Some(line) => format!("Keep the running value with `{line}`"),
         None => "Make the inventory match the running value".to_owned(),
     };
+    let remedy = format!("{keep}. If the applications work without it, pass `--skip-check takeover`.");
     let Some(apps) = apps else {
         let seen = format!("Marathon does not list its applications, and {change} may stop some");
-        return Some(subject.warn(seen, format!("{keep}, unless no application relies on it.")));
+        let running = &subject.facts.running;
+        let is_used = running.services.contains_key(&Program::Marathon) || !running.tasks.is_empty();
+        return Some(subject.problem(if is_used { Level::Failed } else { Level::Warned }, seen, remedy));
     };
     let stopped = reliance.applications(apps, cluster);
-    (!stopped.is_empty()).then(|| {
-        let remedy = format!("{keep}. If the applications work without it, pass `--skip-check takeover`.");
-        subject.problem(Level::Failed, format!("{change} would stop {}", few(stopped)), remedy)
-    })
+    (!stopped.is_empty())
+        .then(|| subject.problem(Level::Failed, format!("{change} would stop {}", few(stopped)), remedy))
 }
 
 /// The planned `mesos_user` of a running Marathon, if it has another one now.

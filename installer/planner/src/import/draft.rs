@@ -14,6 +14,7 @@ const NEXT_STEPS: &str = r#"
 
 const NEXT_STEPS_OF_TAKEOVER: &str = r#"# [access]
 # secrets = "secrets.toml"  # passwords for Mesos and Marathon: docs/credentials.md
+# With secrets, Marathon gets its own principal: remove any `marathon_options.mesos_authentication_*` then.
 # firewall = "nftables"  # close the cluster's ports to strangers
 # from = []  # the operators' networks, which may reach the web interfaces: ["10.0.0.0/8"]
 # For the names of tasks, add the role "mesos-dns" to the masters, and "task-dns" to the agents."#;
@@ -72,7 +73,7 @@ impl Draft<'_> {
     pub(super) fn share(&mut self, cluster: &Cluster) {
         for (line, owners) in self.owners() {
             let Some(variable) = cluster.roles.variable(&line.key) else { continue };
-            let users = cluster.with_role(variable.role.as_str()).count();
+            let users = cluster.hosts.iter().filter(|host| host.runs(variable.role.as_str())).count();
             if variable.scope == Scope::Cluster || owners.len() == users {
                 self.remove(&line);
                 if self.vars.iter().all(|other| (&other.key, &other.entry) != (&line.key, &line.entry)) {

@@ -44,6 +44,10 @@ pub fn import(site: &Site, options: &Options<'_>, data: &Data) -> Result<Importe
     let templates = Templates::load(data, &roles).map_err(|error| error.explanation())?;
     let mut draft = outline(site, *options, data)?;
     let (mut warnings, mut errors) = (Vec::new(), unread(site));
+    if site.services(Program::Marathon).next().is_none() {
+        warnings
+            .push("no host runs Marathon as a systemd service, so the tool cannot drain agents".to_owned());
+    }
 
     let (cluster, _) = resolve(&draft, &roles);
     let desired = render::render(&cluster, &templates).unwrap_or_default();

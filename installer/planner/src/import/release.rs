@@ -24,6 +24,9 @@ pub(super) fn select(site: &Site, calico_only: bool, data: &Data) -> Result<Stri
     let mut offered = Vec::from_iter(names.filter_map(|name| Some((version(name)?, name))));
     offered.sort();
     let series = |version: &Version| commas(version.as_str().split('.').take(2));
+    let versions = daemons().filter_map(|daemon| daemon.version.as_ref());
+    let is_unknown = |own: &&Version| offered.iter().all(|(version, _)| series(version) != series(own));
+    let running = versions.filter(is_unknown).min().unwrap_or(running);
     let fitting =
         offered.iter().find(|(version, _)| series(version) == series(running) && version >= running);
     let (_, name) = fitting.or(offered.last().filter(|_| calico_only)).ok_or_else(|| {

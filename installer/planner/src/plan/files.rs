@@ -111,6 +111,12 @@ fn write(
     let diff = match change {
         _ if file.secret || file.note.is_some() => None,
         FileChange::Create => unified_diff(path, None, &file.content),
+        FileChange::Replace if !facts.running.services.is_empty() => {
+            let old = now
+                .and_then(|now| str::from_utf8(now.content.as_deref()?).ok())
+                .map(facts::redact::configuration);
+            old.and_then(|old| unified_diff(path, Some(old.as_bytes()), &file.content))
+        }
         FileChange::Replace => now
             .and_then(|now| now.content.as_deref())
             .and_then(|old| unified_diff(path, Some(old), &file.content)),

@@ -176,6 +176,20 @@ impl<'a> Site<'a> {
     }
 }
 
+/// The settings that come from drop-ins without a command line, which stay in effect.
+pub(crate) fn added_settings(desired: &DesiredHost, facts: &Facts) -> BTreeSet<(Program, String)> {
+    let mut added = BTreeSet::new();
+    for (program, unit) in taken_over(desired, facts) {
+        let site = Site { desired, facts, program, unit, lost: Vec::new() };
+        let drop_ins =
+            site.files().filter(|(path, _)| site.is_drop_in(path)).map(|(_, text)| Directives::parse(text));
+        for file in drop_ins.filter(|file| !file.has("ExecStart")) {
+            added.extend(site.settings_of(file.variables()).into_iter().map(|setting| (program, setting)));
+        }
+    }
+    added
+}
+
 /// Whether the settings in Marathon's environment file have been compared by value.
 pub(crate) fn compares_marathon(desired: &DesiredHost, facts: &Facts) -> bool {
     competitors(desired, facts).iter().any(|competitor| competitor.path.as_str() == MARATHON_SETTINGS)

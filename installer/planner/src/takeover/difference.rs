@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use super::planned::{DOCKER_WRAPPER, flag_directory, planned};
-use super::values::{are_equal, default, items, matches, port, znode};
+use super::values::{NETWORK_ISOLATOR, are_equal, default, items, matches, port, znode};
 use config::desired::DesiredHost;
 use facts::Facts;
 use facts::running::{Program, Running, Service};
@@ -103,6 +103,9 @@ fn is_derived(program: Program, setting: &str, running: &str, planned: &str) -> 
     match setting {
         "zk" | "master" => znode(running) == znode(planned) && !running.contains('@'),
         "containerizers" => items(running, ',').is_subset(&items(planned, ',')),
+        "$HOSTNAME" | "myid" => running.is_empty(),
+        "isolation" => items(&format!("{running},{NETWORK_ISOLATOR}"), ',') == items(planned, ','),
+        "peer port" | "election port" => running.is_empty() || planned.is_empty(),
         "docker" => running == DOCKER_WRAPPER,
         "ETCD_LISTEN_CLIENT_URLS" | "ETCD_LISTEN_PEER_URLS" => {
             running.is_empty() || running.split(',').any(|url| port(url) == port(planned))

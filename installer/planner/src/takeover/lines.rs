@@ -5,15 +5,12 @@ use std::time::Duration;
 
 use super::Difference;
 use super::planned::DOCKER_WRAPPER;
-use super::values::{items, matches, port, znode};
+use super::values::{NETWORK_ISOLATOR, items, matches, port, znode};
 use config::resolve::ClusterHost;
 use config::roles::{Catalogue, SettingKind, VarKind};
 use facts::redact;
 use facts::running::{Pool, Program};
 use model::diagnostic::{commas, write_duration};
-
-/// The isolator that the role `net-modules` adds.
-const NETWORK_ISOLATOR: &str = "com_mesosphere_mesos_NetworkIsolator";
 
 /// A line `KEY = VALUE` or `KEY.ENTRY = VALUE`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -117,6 +114,8 @@ fn line(program: Program, setting: &str, value: &str, host: &ClusterHost, roles:
             set("mesos_agent_isolation", &value.replace(NETWORK_ISOLATOR, ""))
         }
         (Program::ZooKeeper, "$JAVA_OPTS") => set("zookeeper_java_options", value),
+        (Program::ZooKeeper, "peer port") => set("zookeeper_peer_port", value),
+        (Program::ZooKeeper, "election port") => set("zookeeper_election_port", value),
         (Program::ZooKeeper, "myid") => set("zookeeper_id", value),
         (Program::Etcd, "ETCD_LISTEN_CLIENT_URLS") => set("etcd_client_port", port(value)?),
         (Program::Etcd, "ETCD_LISTEN_PEER_URLS") => set("etcd_peer_port", port(value)?),

@@ -8,6 +8,7 @@ mod planned;
 mod values;
 
 pub use competing::site_files;
-pub(crate) use competing::{Competitor, compares_marathon, competitors, flag_file};
+pub(crate) use competing::{Competitor, added_settings, compares_marathon, competitors, flag_file};
 pub use difference::{Difference, differences, keeps};
 pub(crate) use lines::{Line, pool_lines, quoted};
+pub(crate) use values::NETWORK_ISOLATOR;

@@ -5,6 +5,9 @@ use std::collections::BTreeSet;
 use config::roles::SettingKind;
 use facts::running::Program;
 
+/// The isolator that the role `net-modules` adds.
+pub(crate) const NETWORK_ISOLATOR: &str = "com_mesosphere_mesos_NetworkIsolator";
+
 /// The defaults of the settings that the roles always pass. Mesos reports its own.
 pub(super) fn default(program: Program, setting: &str) -> Option<&'static str> {
     Some(match (program, setting) {

@@ -33,6 +33,8 @@ fn credentials_are_listed_without_their_values() {
         (r"--event_subscriber\u0000http_callback", r"--ssl_keystore_password\u0000hunter2"),
         ("zk://localhost", "zk://ops:hunter2@localhost"),
         ("-Xmx400m", "-Djavax.net.ssl.keyStorePassword=hunter2"),
+        ("MESOS_PORT=5051", r"http_proxy=ops:a/hunter2@proxy:3128\u0000REGISTRY_AUTH=ops:hunter2"),
+        ("--gc_delay=2days", r#"--executor_environment_variables={\"DB_PASS\":\"hunter2\"}"#),
         ("MESOS_GC_DELAY=2days", "https_proxy=http://ops:hunter2@proxy"),
     ]);
     assert!(!format!("{site:?}").contains("hunter2"));
@@ -84,4 +86,14 @@ fn the_release_follows_the_version_of_mesos() {
     for version in ["0.25.0", "0.28.3", "1.0.1"] {
         assert!(with(version, false).unwrap_err().message.starts_with("cannot take over Mesos"));
     }
+}
+
+#[test]
+fn zookeepers_own_peer_ports_are_read() {
+    let running = read(&MASTER.replace("initLimit=10", "server.1=zk1:2889:3889"));
+    let zookeeper = &running.services[&facts::running::Program::ZooKeeper];
+    assert_eq!(
+        ["peer port", "election port"].map(|name| zookeeper.value(name)),
+        [Some("2889"), Some("3889")]
+    );
 }

@@ -117,3 +117,63 @@ fn another_mesos_user_lists_its_applications_on_installed_hosts_too() {
     assert!(warnings(&[NOBODY]).contains("will run as `nobody`: /db, /pinned, /worker |"));
     assert_eq!(warnings(&[]), "");
 }
+
+#[test]
+fn a_plan_hides_the_sites_passwords_and_omits_a_proxy_that_stays() {
+    let add_files = |facts: &mut Facts| {
+        for (path, text) in [
+            ("/etc/default/marathon", "MESOSPHERE_KEYSTORE_PASS=hunter2\n"),
+            ("/etc/mesos/zk", "zk://ops:hunter2@localhost:2181/mesos\n"),
+            ("/etc/systemd/system/docker.service.d/proxy.conf", "Environment=HTTP_PROXY=proxy\n"),
+        ] {
+            let file = facts::FileFacts {
+                digest: Some(model::Digest::of(text)),
+                owner: "root".to_owned(),
+                group: "root".to_owned(),
+                mode: model::Mode::PUBLIC,
+                kind: "regular file".to_owned(),
+                content: Some(text.into()),
+            };
+            facts.files.insert(path.parse().unwrap(), file.into());
+        }
+        let docker = Arc::make_mut(&mut facts.running).services.get_mut(&Program::Docker).unwrap();
+        docker.settings.extend(["$HTTP_PROXY", "$DROPPED"].map(|name| (name.to_owned(), "proxy".to_owned())));
+    };
+    planned(&[], add_files, |input| {
+        let plan = serde_json::to_string(input.hosts[0].plan.unwrap()).unwrap();
+        assert!(plan.contains("-MESOSPHERE_KEYSTORE_PASS=[redacted]") && !plan.contains("hunter2"));
+        let overview = serde_json::to_string(&Overview::of(input)).unwrap();
+        assert!(overview.contains("$DROPPED") && !overview.contains("$HTTP_PROXY"), "{overview}");
+    });
+}
+
+#[test]
+fn the_sites_calico_node_may_hold_its_port_only_in_the_unit_that_is_taken_over() {
+    fn listen(facts: &mut Facts) {
+        let process =
+            facts::Process { id: 7, name: "bird".to_owned(), unit: Some("docker-1.scope".to_owned()) };
+        let bird =
+            facts::Listener { udp: false, address: "0.0.0.0".to_owned(), port: 179, process: Some(process) };
+        facts.environment.listeners.push(bird);
+        facts.answers = vec![facts::Answer::Nothing; 100];
+    }
+    assert_eq!(planned(&[], listen, |input| problems(input, "ports")), "");
+    let without_unit = |facts: &mut Facts| {
+        listen(facts);
+        facts.units.remove("calico.service");
+    };
+    assert!(
+        planned(&[], without_unit, |input| problems(input, "ports")).contains("docker rm -f calico-node")
+    );
+}
+
+#[test]
+fn a_risky_change_is_refused_if_marathon_does_not_list_its_applications() {
+    let move_port = |facts: &mut Facts| {
+        if let Some(marathon) = Arc::make_mut(&mut facts.running).services.get_mut(&Program::Marathon) {
+            marathon.settings.insert("http_port".to_owned(), "8081".to_owned());
+        }
+    };
+    let found = planned(&[NOBODY], move_port, |input| problems(input, "takeover"));
+    assert!(found.starts_with("Failed: Marathon does not list its applications"), "{found}");
+}
