@@ -3,7 +3,7 @@
 use config::desired::DesiredHost;
 use data::Data;
 
-use crate::role_scripts::{Daemon, Place, fact};
+use crate::role_scripts::{Daemon, Place, fact, host};
 
 fn hosts() -> Vec<DesiredHost> {
     testkit::fixtures::rendered(include_str!("../sent_scripts/site.toml"), &Data::built_in()).unwrap()
@@ -66,5 +66,27 @@ fn an_agent_must_take_the_flag_and_keep_its_tasks() {
         let unit = format!("MainPID={}\nExecStart={program}\nKillMode={kill_mode}", agent.0.id());
         place.program("systemctl", &format!("echo 'Id=mesos-slave.service\n{unit}'"));
         assert!(place.says(&script).contains(obstacle), "{obstacle}");
+    }
+}
+
+#[test]
+fn dockers_forward_policy_is_an_obstacle_only_without_the_roles_rules() {
+    let (place, with_role, without) = (Place::new(), &hosts()[1], &host("a1", "", |_| ()));
+    ["iptables", "iptables-legacy-save", "nft"].iter().for_each(|program| place.program(program, ""));
+    let path: model::HostPath = "/etc/systemd/system/calico-forwarding.service".parse().unwrap();
+    let unit = &with_role.files[&path].content;
+    let added =
+        Vec::from_iter(unit.lines().filter_map(|line| line.strip_prefix("ExecStart=/usr/sbin/iptables -w ")));
+    let added = added.join("\n");
+    for (host, is_active, rules, is_open) in [
+        (with_role, false, "", true),
+        (with_role, false, "-A FORWARD -j REJECT", false),
+        (with_role, true, &added, true),
+        (with_role, true, "", false),
+        (without, true, &added, false),
+    ] {
+        place.program("systemctl", &is_active.to_string());
+        place.program("iptables-save", &format!("echo '*filter\n:FORWARD DROP [0:0]\n{rules}\nCOMMIT'"));
+        assert_eq!(place.says(&fact(host, "calico_forwarding")) == "open", is_open, "{is_active} {rules}");
     }
 }
