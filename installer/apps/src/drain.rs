@@ -8,12 +8,15 @@
 //! effect.
 
 mod access;
+mod before_reset;
 mod dispensable;
 mod in_place;
 mod resident;
 mod serving;
 #[cfg(test)]
 mod tests;
+
+pub use before_reset::before_reset;
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -87,6 +90,8 @@ struct Move {
     /// Whether the host is about to reboot. If so, the agent leaves the cluster even if it has no tasks. Tasks that
     /// cannot run on other agents then stay down until this agent is back.
     reboots: bool,
+    /// Whether the host is about to be reset, which kills even the last task of an application that cannot move.
+    resets: bool,
     within: Duration,
     access: Access,
 }
@@ -144,7 +149,8 @@ impl Procedure for Move {
     }
 
     fn view(&self, hosts: &mut dyn Hosts) -> Result<View, Stop> {
-        self.access.view(hosts)
+        let view = self.access.view(hosts);
+        if self.resets { before_reset::movable(view) } else { view }
     }
 
     fn dry_run(&self, hosts: &mut dyn Hosts, view: &View) -> Result<Outage, Stop> {
@@ -187,6 +193,7 @@ impl Move {
             tasks: desired.facts.iter().find(|fact| fact.name == *own)?.script.to_string(),
             departure,
             reboots: false,
+            resets: false,
             within: cluster.rollout.drain_within.into(),
             access: Access::new(cluster, &desired.host, health),
         })
@@ -199,7 +206,7 @@ impl Move {
         if listed.killed.is_empty() {
             return Ok(Load::default());
         }
-        let mut view = self.access.view(hosts)?;
+        let mut view = self.view(hosts)?;
         in_place::discount(doomed, &mut view.apps);
         self.load(listed, &view)
     }

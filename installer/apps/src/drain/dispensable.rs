@@ -177,8 +177,8 @@ impl Move {
     /// Fails if the drain would kill the last task of an application that cannot run elsewhere.
     pub(super) fn ensure_serving(&self, load: &Load, is_early: bool) -> Result<(), Stop> {
         match load.needing(Need::Capacity, is_early).into_iter().find_map(|app| load.obstacle(app)) {
-            Some(why) => Err(because(&beginning(why), DOWNTIME_HELP)),
-            None => Ok(()),
+            Some(why) if !self.resets => Err(because(&beginning(why), DOWNTIME_HELP)),
+            _ => Ok(()),
         }
     }
 }

@@ -162,6 +162,7 @@ fn procedure(tasks: &str, ended: &str) -> Move {
         tasks: tasks.to_owned(),
         departure: Departure::Temporary,
         reboots: false,
+        resets: false,
         within: Duration::from_secs(60),
         access: Access { agent: "a".parse().unwrap(), masters, undo: Undo::new(&SITE.0) },
     }

@@ -318,9 +318,10 @@ impl<'a> HostRun<'a> {
                     if mission.switches().explains_updates {
                         plan = plan::with_update(plan, facts, &cluster.origin);
                     }
-                    if !mission.switches().ends_tasks {
-                        plan = plan::with_drain(plan, cluster, &target.desired, facts);
-                    }
+                    plan = match mission.switches().ends_tasks {
+                        true => plan::with_reset_drain(plan, cluster, &target.desired, facts),
+                        false => plan::with_drain(plan, cluster, &target.desired, facts),
+                    };
                     plan = plan::with_guard(plan, cluster.rollout.confirm_within.into(), &target.desired);
                     plan = plan::with_admission(plan, &target.desired, facts);
                     plan = plan::with_peers(plan, &target.desired, peers);

@@ -56,7 +56,7 @@ pub struct Switches {
     /// Whether the command changes what is installed on the hosts. If not, the run does not update the hosts' lists of
     /// installed items (receipts) or their run records.
     pub installs: bool,
-    /// Whether the command kills Mesos tasks on purpose. If so, agents are not drained beforehand.
+    /// Whether the command kills Mesos tasks on purpose. If so, only a reset of a site's agent drains it.
     pub ends_tasks: bool,
     /// Whether `[rollout] strict` refuses to kill the tasks of other frameworks.
     pub can_be_strict: bool,

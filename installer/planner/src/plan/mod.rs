@@ -58,7 +58,7 @@ pub use preview::preview;
 pub use reset::{found_data, reset};
 pub use revocation::{with_revocation, writes_revocation_list};
 pub use step::{HostPlan, Step};
-pub use tasks::{changes_agent, threat, with_drain};
+pub use tasks::{changes_agent, threat, with_drain, with_reset_drain};
 pub use units::unhealthy;
 pub use unknown::take_unknown;
 pub use update::with_update;

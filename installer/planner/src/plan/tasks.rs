@@ -3,7 +3,7 @@
 use super::step::stops;
 use super::{Action, AwaitHealthy, Drain, FileChange, HostPlan, Payload, Start, Step, identity};
 use apps::ServiceOnHost;
-use apps::drain::{Departure, RESUME};
+use apps::drain::{Departure, RESUME, before_reset};
 use apps::volumes::{self, Threat};
 use config::desired::{DesiredHost, ManagedUnit, Tasks};
 use config::inventory;
@@ -31,6 +31,29 @@ pub fn with_drain(plan: HostPlan, cluster: &Cluster, desired: &DesiredHost, fact
         }
     }
     HostPlan { unhealthy, ..HostPlan::new(name, steps) }
+}
+
+/// Starts the reset of a site's agent with a drain, since its applications are to outlive the reset.
+#[must_use]
+pub fn with_reset_drain(plan: HostPlan, cluster: &Cluster, desired: &DesiredHost, facts: &Facts) -> HostPlan {
+    let Some(drain) = reset_drain(&plan.steps, cluster, desired, facts) else { return plan };
+    HostPlan::new(plan.host, [drain].into_iter().chain(plan.steps).collect())
+}
+
+fn reset_drain(steps: &[Step], cluster: &Cluster, desired: &DesiredHost, facts: &Facts) -> Option<Step> {
+    let is_reset = steps.iter().any(|step| matches!(step.action, Action::Forget(_)));
+    if !is_reset || cluster.rollout.drain == inventory::Drain::Never {
+        return None;
+    }
+    let unit = desired.units.iter().find(|unit| is_site_role(&unit.role) && facts.is_running(&unit.name))?;
+    let mut restarted = desired.units.iter().filter(|other| {
+        facts.is_running(&other.name) && steps.iter().any(|step| restarts(step, &other.name))
+    });
+    let listed_by = restarted.find_map(|other| other.ends_tasks.as_ref())?;
+    let list = desired.facts.iter().find(|fact| fact.name == *listed_by)?.script.to_string();
+    let procedure = before_reset(&ServiceOnHost { cluster, desired, unit }, list)?;
+    let drain = Drain { unit: unit.name.clone(), in_place: true, procedure: Payload::new(procedure) };
+    Some(Step::new(Action::Drain(drain), "except those that are pinned, have volumes or need Calico"))
 }
 
 /// How a plan endangers the persistent volumes of a host's tasks; `None` if they are safe.

@@ -1,6 +1,7 @@
 //! Drains before Docker's restart. `web` runs in Docker, and `job` does not.
 
 use super::*;
+use crate::drain::before_reset::BeforeReset;
 
 fn job(constraints: Value, task: Value) -> Value {
     json!({"id": "/job", "instances": 1, "constraints": constraints, "tasks": [task]})
@@ -85,4 +86,19 @@ fn the_run_waits_for_the_replacements() {
     assert!(message(drain.await_return(&mut cluster, &outage)).ends_with("replace the tasks of /web"));
     cluster.app.remove(0);
     assert_eq!(drain.await_return(&mut cluster, &outage), Ok(()));
+}
+
+#[test]
+fn a_reset_spreads_only_the_applications_that_can_move() {
+    let drain = BeforeReset(Move { resets: true, ..before_docker(Departure::Never) });
+    for (key, value, is_spread) in [
+        ("constraints", json!([]), true),
+        ("constraints", pinned()["constraints"].take(), false),
+        ("ipAddress", json!({}), false),
+    ] {
+        let mut cluster = cluster(&gathered(), pinned());
+        cluster.app[0][key] = value;
+        assert_eq!(drain.run(&mut cluster, &Drains::default()), Ok(()), "{key}");
+        assert_eq!(cluster.done.iter().any(|change| change == STOPS), is_spread, "{key}");
+    }
 }

@@ -1,0 +1,59 @@
+//! The drain before `reset` restarts the Docker of a site's agent. A reset must also work on a broken cluster, so
+//! nothing refuses it: the drain only protects the applications that it can.
+
+use std::sync::Arc;
+
+use super::{Departure, Move, because};
+use crate::hosts::Hosts;
+use crate::procedure::{Drains, Outage, Procedure, ServiceOnHost, Stop};
+use crate::view::{Network, View};
+use model::HostName;
+
+/// `list` is the script that lists the tasks in Docker.
+pub fn before_reset(service: &ServiceOnHost<'_>, list: String) -> Option<Arc<dyn Procedure>> {
+    let drain = Move { resets: true, ..Move::new(service, vec![list], Departure::Never)? };
+    Some(Arc::new(BeforeReset(drain)))
+}
+
+pub(super) struct BeforeReset(pub(super) Move);
+
+impl Procedure for BeforeReset {
+    fn host(&self) -> &HostName {
+        self.0.host()
+    }
+
+    fn run(&self, hosts: &mut dyn Hosts, drains: &Drains) -> Result<(), Stop> {
+        // The reset deletes the records of an interrupted drain, so no later run could undo it.
+        let undone = self.0.access.undo.finish(self.host(), hosts).map_err(Stop::Because);
+        undone.and_then(|_| self.0.run(hosts, drains)).map_err(|stop| match stop {
+            Stop::Because(why) => because(
+                &why.message,
+                "Check the applications with `apps list`, and run `reset` again. To accept their downtime, set \
+                 `drain = \"never\"` in `[rollout]`.",
+            ),
+            other => other,
+        })
+    }
+
+    fn view(&self, hosts: &mut dyn Hosts) -> Result<View, Stop> {
+        self.0.view(hosts)
+    }
+
+    fn dry_run(&self, hosts: &mut dyn Hosts, view: &View) -> Result<Outage, Stop> {
+        Ok(self.0.dry_run(hosts, view).unwrap_or_default())
+    }
+
+    fn await_return(&self, hosts: &mut dyn Hosts, outage: &Outage) -> Result<(), Stop> {
+        self.0.await_return(hosts, outage)
+    }
+}
+
+/// Keeps the applications that could move to an agent without Calico. There are none if Marathon does not respond.
+pub(super) fn movable(view: Result<View, Stop>) -> Result<View, Stop> {
+    let mut view = match view {
+        Err(Stop::Because(_)) => View::default(),
+        view => view?,
+    };
+    view.apps.retain(|app| !app.has_volumes() && app.network() != Network::Own);
+    Ok(view)
+}
