@@ -166,6 +166,12 @@ impl Facts {
         self.receipt.as_ref().is_some_and(|receipt| receipt.units.contains(unit))
     }
 
+    /// Whether no run has installed the unit, or an interrupted one may have yet to take it over.
+    pub fn awaits_takeover(&self, unit: &UnitName) -> bool {
+        let mut interrupted = self.receipt.iter().filter(|receipt| receipt.unconfirmed);
+        !self.is_ours(unit) || interrupted.any(|receipt| receipt.found_units.contains(unit))
+    }
+
     /// Adds an installed package. If several versions of it are installed, `packages` keeps the latest.
     pub(super) fn add_package(&mut self, package: InstalledPackage) {
         let name = package.nevra.name.clone();

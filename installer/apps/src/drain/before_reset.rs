@@ -1,5 +1,5 @@
 //! The drain before `reset` restarts the Docker of a site's agent. A reset must also work on a broken cluster, so
-//! nothing refuses it: the drain only protects the applications that it can.
+//! only a container with a volume refuses it. Otherwise, the drain protects the applications that it can.
 
 use std::sync::Arc;
 
@@ -25,14 +25,9 @@ impl Procedure for BeforeReset {
     fn run(&self, hosts: &mut dyn Hosts, drains: &Drains) -> Result<(), Stop> {
         // The reset deletes the records of an interrupted drain, so no later run could undo it.
         let undone = self.0.access.undo.finish(self.host(), hosts).map_err(Stop::Because);
-        undone.and_then(|_| self.0.run(hosts, drains)).map_err(|stop| match stop {
-            Stop::Because(why) => because(
-                &why.message,
-                "Check the applications with `apps list`, and run `reset` again. To accept their downtime, set \
-                 `drain = \"never\"` in `[rollout]`.",
-            ),
-            other => other,
-        })
+        let help = "Check the applications with `apps list`, and run `reset` again. To accept their downtime, \
+             set `drain = \"never\"` in `[rollout]`.";
+        undone.and_then(|_| self.0.run(hosts, drains)).map_err(|stop| with_help(stop, help))
     }
 
     fn view(&self, hosts: &mut dyn Hosts) -> Result<View, Stop> {
@@ -40,7 +35,9 @@ impl Procedure for BeforeReset {
     }
 
     fn dry_run(&self, hosts: &mut dyn Hosts, view: &View) -> Result<Outage, Stop> {
-        Ok(self.0.dry_run(hosts, view).unwrap_or_default())
+        let help =
+            "Scale the application to 0 first, or accept the risk with `drain = \"never\"` in `[rollout]`.";
+        self.0.dry_run(hosts, view).map_err(|stop| with_help(stop, help))
     }
 
     fn await_return(&self, hosts: &mut dyn Hosts, outage: &Outage) -> Result<(), Stop> {
@@ -48,12 +45,22 @@ impl Procedure for BeforeReset {
     }
 }
 
-/// Keeps the applications that could move to an agent without Calico. There are none if Marathon does not respond.
-pub(super) fn movable(view: Result<View, Stop>) -> Result<View, Stop> {
+/// Replaces the drain's help, whose options `reset` does not have.
+fn with_help(stop: Stop, help: &str) -> Stop {
+    match stop {
+        Stop::Because(why) => because(&why.message, help),
+        other => other,
+    }
+}
+
+/// Keeps the applications that have volumes or can run without Calico. There are none if Marathon does not respond.
+pub(super) fn protected(view: Result<View, Stop>) -> Result<View, Stop> {
     let mut view = match view {
         Err(Stop::Because(_)) => View::default(),
         view => view?,
     };
-    view.apps.retain(|app| !app.has_volumes() && app.network() != Network::Own);
+    view.apps.retain(|app| app.has_volumes() || app.network() != Network::Own);
+    // Each agent undoes its interrupted drain when its turn comes.
+    view.apps.iter_mut().for_each(|app| app.is_drained = false);
     Ok(view)
 }

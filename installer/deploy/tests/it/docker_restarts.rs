@@ -126,3 +126,15 @@ fn an_agent_has_not_lost_the_other_role_with_its_unit() {
         assert_eq!(bench.cluster.host("a1").unwrap().former_roles(&bench.cluster, &receipt), None);
     }
 }
+
+#[test]
+fn a_resumed_takeover_still_drains_in_place() {
+    let (bench, desired) = cluster(OURS);
+    if let Some(receipt) = &mut bench.hosts.host("a1").receipt {
+        receipt.unconfirmed = true;
+        receipt.found_units = receipt.units.iter().cloned().collect();
+    }
+    apply(&bench, &desired).unwrap();
+    assert!(bench.hosts.host("a1").done[0].starts_with("ensure that applications"));
+    assert!(bench.hosts.host("a2").done[0].starts_with("move the tasks"));
+}

@@ -47,7 +47,7 @@ pub(super) fn needed_services(input: &Input<'_>) -> Vec<Problem> {
     let of_host = |(subject, asked): (&Subject<'_>, &[(Question, Answer)])| {
         let plan = subject.plan.ok()?;
         let is_adopted = |unit: &&ManagedUnit| {
-            !subject.facts.is_ours(&unit.name) && plan.restarts().any(|name| *name == unit.name)
+            subject.facts.awaits_takeover(&unit.name) && plan.restarts().any(|name| *name == unit.name)
         };
         subject.desired.units.iter().filter(is_adopted).find_map(|unit| {
             let (role, absent) =

@@ -8,7 +8,7 @@ use apps::volumes::{self, Threat};
 use config::desired::{DesiredHost, ManagedUnit, Tasks};
 use config::inventory;
 use config::resolve::Cluster;
-use config::roles::is_site_role;
+use config::roles::{is_site_role, service_of};
 use config::shell::joined;
 use facts::Facts;
 use model::diagnostic::few;
@@ -53,7 +53,7 @@ fn reset_drain(steps: &[Step], cluster: &Cluster, desired: &DesiredHost, facts: 
     let list = desired.facts.iter().find(|fact| fact.name == *listed_by)?.script.to_string();
     let procedure = before_reset(&ServiceOnHost { cluster, desired, unit }, list)?;
     let drain = Drain { unit: unit.name.clone(), in_place: true, procedure: Payload::new(procedure) };
-    Some(Step::new(Action::Drain(drain), "except those that are pinned, have volumes or need Calico"))
+    Some(Step::new(Action::Drain(drain), "except those that are pinned or need Calico"))
 }
 
 /// How a plan endangers the persistent volumes of a host's tasks; `None` if they are safe.
@@ -178,7 +178,9 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
 
 /// Whether the site has managed the service until this run.
 fn is_managed_by_site(unit: &ManagedUnit, facts: &Facts) -> bool {
-    !facts.is_ours(&unit.name) || facts.receipt.iter().flat_map(|receipt| &receipt.roles).any(is_site_role)
+    let mut installed = facts.receipt.iter().flat_map(|receipt| &receipt.roles);
+    facts.awaits_takeover(&unit.name)
+        || installed.any(|role| is_site_role(role) && service_of(role) == service_of(&unit.role))
 }
 
 /// Handles a service that is stopped but still has running tasks. Those tasks cannot be moved to other hosts until the

@@ -101,4 +101,7 @@ fn a_reset_spreads_only_the_applications_that_can_move() {
         assert_eq!(drain.run(&mut cluster, &Drains::default()), Ok(()), "{key}");
         assert_eq!(cluster.done.iter().any(|change| change == STOPS), is_spread, "{key}");
     }
+    let mut with_data = cluster(&resident(), pinned());
+    let view = drain.view(&mut with_data).unwrap();
+    assert!(message(drain.dry_run(&mut with_data, &view)).contains("persistent volume"));
 }
