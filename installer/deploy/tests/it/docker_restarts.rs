@@ -138,3 +138,15 @@ fn a_resumed_takeover_still_drains_in_place() {
     assert!(bench.hosts.host("a1").done[0].starts_with("ensure that applications"));
     assert!(bench.hosts.host("a2").done[0].starts_with("move the tasks"));
 }
+
+#[test]
+fn mesos_dns_does_not_switch_to_a_copy_that_does_not_exist_yet() {
+    let (bench, desired) = cluster(["'master', 'state-copy'", "'agent', 'task-dns'"]);
+    let refused = Answer::Failed { status: 1, said: "Connection refused".to_owned() };
+    bench.hosts.host("a1").pending = ["mesos-dns.service".parse().unwrap()].into();
+    bench.hosts.host("a1").failing_ports = [(5053, refused)].into();
+    let seen = refusal(&bench, &desired[1..2]).seen;
+    assert_eq!(seen, "mesos-dns.service needs state-copy, which does not respond on m");
+    bench.hosts.host("a1").failing_ports.clear();
+    assert!(apply(&bench, &desired[1..2]).is_ok());
+}

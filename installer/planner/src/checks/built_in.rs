@@ -531,11 +531,11 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     },
     BuiltIn {
         name: "needed-services",
-        about: "a host's first run restarts an existing service only if the ensembles that it needs are running \
+        about: "a running service is restarted only if the services that it newly needs are running \
              or part of the run",
         looks_at: "the restarts in the plan, and a test connection to each member that `--limit` excludes",
-        why: "Docker would kill its tasks, and come back without its cluster store",
-        remedy: "add the ensemble's hosts to `--limit`",
+        why: "Docker would come back without its cluster store, or Mesos-DNS without names",
+        remedy: "add the needed service's hosts to `--limit`",
         level: Level::Excluded,
         commands: &[Apply],
         judge: Judge::Answers(left_out::needed_services),

@@ -42,16 +42,18 @@ pub(super) fn spare_members(input: &Input<'_>) -> Vec<Problem> {
     problems
 }
 
-/// Excludes a host whose existing service would be restarted to use an ensemble that does not run yet.
+/// Excludes a host whose running service would be restarted to use a service that does not run yet.
 pub(super) fn needed_services(input: &Input<'_>) -> Vec<Problem> {
     let of_host = |(subject, asked): (&Subject<'_>, &[(Question, Answer)])| {
         let plan = subject.plan.ok()?;
-        let is_adopted = |unit: &&ManagedUnit| {
-            subject.facts.awaits_takeover(&unit.name) && plan.restarts().any(|name| *name == unit.name)
-        };
-        subject.desired.units.iter().filter(is_adopted).find_map(|unit| {
-            let (role, absent) =
-                unit.needs.iter().find_map(|role| Some((role, absent_members(input, asked, role)?)))?;
+        let is_restarted = |unit: &&ManagedUnit| plan.restarts().any(|name| *name == unit.name);
+        subject.desired.units.iter().filter(is_restarted).find_map(|unit| {
+            let (role, absent) = match subject.facts.awaits_takeover(&unit.name) {
+                false => absent_optional_need(input, asked, unit)?,
+                true => {
+                    unit.needs.iter().find_map(|role| Some((role, absent_members(input, asked, role)?)))?
+                }
+            };
             let seen = format!("{} needs {role}, which does not respond on {absent}", unit.name);
             Some(subject.exclude(seen, format!("Add `@{role}` to `--limit`.")))
         })
@@ -59,13 +61,37 @@ pub(super) fn needed_services(input: &Input<'_>) -> Vec<Problem> {
     input.asked().filter_map(of_host).collect()
 }
 
+/// An installed unit gains an optional dependency when other hosts get that role. Returns such a role and its hosts, if
+/// all of them are outside the run and accept no connection.
+fn absent_optional_need<'a>(
+    input: &Input<'a>,
+    asked: &[(Question, Answer)],
+    unit: &ManagedUnit,
+) -> Option<(&'a RoleName, String)> {
+    let cluster = input.cluster;
+    let needs = cluster.roles.get(unit.role.as_str())?.needs.iter().filter(|need| need.optional);
+    needs.map(|need| &need.role.value).find_map(|role| {
+        let is_absent = |host: &ClusterHost| {
+            let ports = cluster.ports_of(host).filter(|(_, owner, _)| owner.name == *role);
+            let mut ports = ports.filter_map(|(ports, ..)| ports.only());
+            input.leaves_out(host.name.as_str()) && ports.any(|port| has_failed(asked, &host.address, port))
+        };
+        let hosts = || cluster.with_role(role.as_str());
+        (cluster.has(role.as_str()) && hosts().all(is_absent))
+            .then(|| (role, few(hosts().map(|host| &host.name))))
+    })
+}
+
+fn has_failed(asked: &[(Question, Answer)], address: &impl ToString, port: u16) -> bool {
+    let probe = Question::Connect { address: address.to_string(), port };
+    asked.iter().any(|(question, answer)| *question == probe && matches!(answer, Answer::Failed { .. }))
+}
+
 /// Lists the members outside the run that accept no connection, if the others are no majority.
 fn absent_members(input: &Input<'_>, asked: &[(Question, Answer)], role: &RoleName) -> Option<String> {
     let members = &input.cluster.ensemble(role.as_str()).filter(|ensemble| !ensemble.external)?.members;
     let is_absent = |member: &&Member| {
-        let probe = Question::Connect { address: member.address.clone(), port: member.port };
-        asked.iter().any(|(question, answer)| *question == probe && matches!(answer, Answer::Failed { .. }))
-            && input.leaves_out(member.name.as_str())
+        has_failed(asked, &member.address, member.port) && input.leaves_out(member.name.as_str())
     };
     let absent: Vec<&str> = members.iter().filter(is_absent).map(|member| member.name.as_str()).collect();
     (members.len() - absent.len() < majority(members.len())).then(|| few(absent))
