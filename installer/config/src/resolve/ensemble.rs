@@ -32,6 +32,8 @@ pub struct Ensemble {
     pub moved: Vec<HostName>,
     /// The existing members that are not in the inventory.
     pub leaving: Vec<ListedMember>,
+    /// The addresses of hosts that are missing from `members`, but run the service until a later plan of this run.
+    pub lingering: Vec<String>,
     /// The leaving member that keeps running until the remaining members have the new member list, paired with the name
     /// of its host.
     #[serde(skip)]

@@ -66,12 +66,17 @@ impl Run<'_> {
     /// No threads are available. Hosts that cannot be queried are reported as findings.
     pub fn verify(&mut self, mission: &dyn Mission) -> Result<Vec<Finding>, RunError> {
         self.await_started(mission, |_| true)?;
-        let (begun, mut pause) = (Instant::now(), Duration::ZERO);
+        let (mut begun, mut pause, mut longest) = (Instant::now(), Duration::ZERO, Duration::MAX);
         let (mut repeats, mut failed_before) = (0, BTreeSet::new());
         loop {
             let found = self.ask_services(pause, verify::questions, verify::checks)?;
             let mut findings: Vec<Finding> = self.hosts.iter().flat_map(of_host).collect();
             let settling = verify::settling(self.options.cluster, &found);
+            // A check can depend on a slower one, so its time counts from when all slower ones have passed.
+            let slowest = settling.iter().map(|(_, within)| *within).max();
+            if let Some(within) = slowest.filter(|within| *within < longest) {
+                (begun, longest) = (Instant::now(), within);
+            }
             let may_wait = findings.iter().all(|finding| finding.ok) && !self.options.cancel.is_cancelled();
             let Some((check, _)) = settling.iter().find(|(_, within)| may_wait && begun.elapsed() < *within)
             else {

@@ -83,5 +83,9 @@ pub(super) fn with_kept(roster: &Roster<'_>, mut ensemble: Ensemble) -> Ensemble
     ensemble.members.extend(roster.leaving().into_iter().filter_map(member));
     // Keep the inventory order, because a reordered list would restart the members.
     ensemble.members.sort_by_key(|member| cluster.places.get(&member.name).copied().unwrap_or(usize::MAX));
+    let is_unlisted = |host: &&ClusterHost| ensemble.members.iter().all(|member| member.name != host.name);
+    let lingering =
+        leaving_hosts(roster).into_iter().filter(is_unlisted).map(|host| host.address.to_string());
+    ensemble.lingering = lingering.collect();
     Ensemble { quorum: majority(ensemble.members.len()).max(running_quorum(roster)), ..ensemble }
 }

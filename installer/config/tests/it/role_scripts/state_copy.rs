@@ -3,6 +3,7 @@
 use std::process::Command;
 
 use config::desired::DesiredHost;
+use config::render::{Templates, render_round};
 use data::Data;
 use model::HostPath;
 use serde_json::{Value, json};
@@ -42,6 +43,17 @@ fn mesos_dns_reads_and_needs_the_copy_only_if_masters_have_it() {
         assert_eq!(config["masters"], json!(masters));
         assert_eq!((config["zk"].is_null(), dns_waits_for_the_copy(&host)), (has_copy, has_copy));
     }
+}
+
+#[test]
+fn mesos_dns_also_asks_a_master_that_leaves_in_a_later_plan() {
+    let data = Data::built_in();
+    let (cluster, _) = resolve(&with_copy(), &data);
+    let mut round = cluster.ensembles.clone();
+    round.get_mut("mesos-master").unwrap().lingering.push("10.0.0.9".to_owned());
+    let hosts = render_round(&cluster, &round, &Templates::load(&data, &cluster.roles).unwrap()).unwrap();
+    let file = &hosts[0].files[&"/etc/mesos-dns/config.json".parse::<HostPath>().unwrap()];
+    assert_eq!(serde_json::from_str::<Value>(&file.content).unwrap()["masters"][3], "10.0.0.9:5053");
 }
 
 #[test]
