@@ -32,8 +32,9 @@ pub(super) fn names_outlast_a_restart_of_the_agent_and_a_change_of_health(lab: &
 }
 
 fn app(name: &str) -> Value {
+    // Mesos 0.28 ignores all failures in the grace period, even after a success.
     let check = json!({"protocol": "COMMAND", "command": {"value": format!("test ! -e {SICK}")},
-        "intervalSeconds": 3, "timeoutSeconds": 2, "maxConsecutiveFailures": 100});
+        "gracePeriodSeconds": 0, "intervalSeconds": 3, "timeoutSeconds": 2, "maxConsecutiveFailures": 100});
     let mut app = json!({"id": format!("/checked/{name}"), "cmd": "trap exit TERM; sleep 3600 & wait",
         "cpus": 0.1, "mem": 32, "healthChecks": [check]});
     let volumes = json!([{"containerPath": "/srv", "hostPath": "/srv", "mode": "RO"}]);
