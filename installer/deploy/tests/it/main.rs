@@ -10,6 +10,7 @@
 mod bench;
 mod checks;
 mod component;
+mod discover;
 mod docker_restarts;
 mod draining;
 mod firewall;
