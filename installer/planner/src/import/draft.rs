@@ -17,7 +17,7 @@ const NEXT_STEPS_OF_TAKEOVER: &str = r#"# [access]
 # With secrets, Marathon gets its own principal: remove any `marathon_options.mesos_authentication_*` then.
 # firewall = "nftables"  # close the cluster's ports to strangers
 # from = []  # the operators' networks, which may reach the web interfaces: ["10.0.0.0/8"]
-# For the names of tasks, add the role "mesos-dns" to the masters, and "task-dns" to the agents."#;
+# For the names of tasks, add the roles "state-copy" and "mesos-dns" to the masters, and "task-dns" to the agents."#;
 
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Options<'a> {
