@@ -18,6 +18,7 @@ pub(super) const ETCD: &[(&str, Reader)] = &[
     ("/v2/members", read_members),
     ("/v2/keys/calico/v1/ipam/v4/pool?sorted=true", read_pools),
     ("/v2/keys/calico/bgp/v1/host?recursive=true", read_nodes),
+    ("/v2/keys/calico/bgp/v1/global?recursive=true", read_global_routing),
     ("/v2/keys/docker/network/v1.0/network", read_networks),
     ("/v2/keys/calico/v1/policy/profile?recursive=true", read_profiles),
 ];
@@ -29,6 +30,10 @@ const MOST: usize = 100;
 pub struct Calico {
     /// The pools that tasks get addresses from.
     pub pools: Vec<Pool>,
+    /// The pools that are only routed.
+    pub disabled_pools: Vec<Pool>,
+    /// Whether the site has BGP peers or its own AS numbers, or has turned the mesh off.
+    pub has_own_routing: bool,
     /// The names of Calico's Docker networks, by ID.
     pub networks: BTreeMap<String, String>,
     pub policy: Stored,
@@ -98,13 +103,14 @@ fn read_members(running: &mut Running, body: &str) -> Option<()> {
 fn read_pools(running: &mut Running, body: &str) -> Option<()> {
     for key in children(body)?.iter().take(MOST) {
         let pool = crate::json(&key.value)?;
-        if pool["disabled"] != true && pool["ipam"] != false {
-            running.calico.get_or_insert_default().pools.push(Pool {
-                network: pool["cidr"].as_str()?.parse().ok()?,
-                ipip: pool["ipip"].is_string(),
-                nat_outgoing: pool["masquerade"] == true,
-            });
-        }
+        let calico = running.calico.get_or_insert_default();
+        let is_disabled = pool["disabled"] == true || pool["ipam"] == false;
+        let pools = if is_disabled { &mut calico.disabled_pools } else { &mut calico.pools };
+        pools.push(Pool {
+            network: pool["cidr"].as_str()?.parse().ok()?,
+            ipip: pool["ipip"].is_string(),
+            nat_outgoing: pool["masquerade"] == true,
+        });
     }
     Some(())
 }
@@ -112,7 +118,26 @@ fn read_pools(running: &mut Running, body: &str) -> Option<()> {
 fn read_nodes(running: &mut Running, body: &str) -> Option<()> {
     let nodes = children(body)?;
     running.peers.extend(nodes.iter().filter_map(|node| Peer::new(node.child("ip_addr_v4"), node.name())));
+    nodes.iter().for_each(|node| note_own_routing(running, &node.nodes));
     Some(())
+}
+
+fn read_global_routing(running: &mut Running, body: &str) -> Option<()> {
+    note_own_routing(running, &children(body)?);
+    Some(())
+}
+
+fn note_own_routing(running: &mut Running, settings: &[Key]) {
+    const DEFAULT_AS_NUMBER: &str = "64511";
+    let is_own = |setting: &Key| match setting.name() {
+        "as_num" => setting.value != DEFAULT_AS_NUMBER,
+        "node_mesh" => crate::json(&setting.value).is_some_and(|mesh| mesh["enabled"] == false),
+        "peer_v4" => !setting.nodes.is_empty(),
+        _ => false,
+    };
+    if settings.iter().any(is_own) {
+        running.calico.get_or_insert_default().has_own_routing = true;
+    }
 }
 
 /// The keys are those of `network.MarshalJSON` in libnetwork.

@@ -161,6 +161,14 @@ fn add_calico(draft: &mut Draft<'_>, calico: &Calico, cluster: &Cluster, warning
             others.iter().map(|pool| format!("an inventory has one pool, so {pool} stays unmanaged")),
         );
     }
+    warnings
+        .extend(calico.disabled_pools.iter().map(|pool| format!("the disabled pool {pool} stays unmanaged")));
+    if calico.has_own_routing {
+        warnings.push(
+            "the BGP peers, AS numbers and mesh are not imported; to declare them, see docs/routing.md"
+                .to_owned(),
+        );
+    }
     for line in policy::import(&calico.policy, &cluster.policy.kinds).lines() {
         match line.strip_prefix("# ") {
             Some(comment) => warnings.push(format!("a profile stays unmanaged. {comment}")),

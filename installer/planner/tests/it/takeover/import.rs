@@ -64,6 +64,18 @@ fn text_stays_text_and_invalid_settings_become_warnings() {
 }
 
 #[test]
+fn routing_that_is_not_imported_is_named() {
+    for (edit, warning) in [
+        (("64511", "65001"), "AS numbers and mesh are not imported"),
+        ((r#"enabled\": true"#, r#"enabled\": false"#), "AS numbers and mesh are not imported"),
+        (("masquerade", "disabled"), "the disabled pool 192.168.10.0/24 stays unmanaged"),
+    ] {
+        let warnings = imported(&site(&[edit]), false).warnings.concat();
+        assert!(warnings.contains(warning), "{warnings}");
+    }
+}
+
+#[test]
 fn unread_hosts_and_missing_masters_are_errors() {
     let mut site = site(&[("--quorum=1", "--quorum=2")]);
     site.unread.push("cannot read agent-3: timeout".into());
