@@ -5,6 +5,7 @@ mod answers;
 mod boot;
 mod dead_members;
 mod distributions;
+mod docker_socket;
 mod election;
 mod firewall;
 mod firewalld;

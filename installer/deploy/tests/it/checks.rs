@@ -13,6 +13,7 @@ mod numbers;
 mod policy_host;
 mod replacing;
 mod site;
+mod site_files;
 mod software;
 mod source_address;
 mod team;

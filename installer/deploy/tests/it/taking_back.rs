@@ -178,7 +178,9 @@ fn a_reset_restores_replaced_files_and_leaves_earlier_services_running() {
             bench.apply(&three(&[(1, content)]), &set);
         }
         bench.forget_what_was_done();
-        assert!(bench.reset(&three(&[]), false).all_well());
+        let done = bench.reset(&three(&[]), false);
+        assert!(done.all_well());
+        assert!(done.findings.iter().any(|it| it.seen.contains("zookeeper.service is left stopped")));
         let host = bench.hosts.host("a");
         assert_eq!(host.files, before);
         assert_eq!(

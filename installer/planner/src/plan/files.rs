@@ -4,7 +4,9 @@ use super::{
     Action, FileChange, Payload, PlanError, RemoveBlock, RemoveFile, Step, WriteBlock, WriteFile,
     unified_diff,
 };
+use crate::takeover;
 use config::desired::{DesiredHost, ManagedFile};
+use facts::running::Program;
 use facts::{Facts, FileFacts};
 use model::HostPath;
 use model::diagnostic::commas;
@@ -126,7 +128,7 @@ fn write(
     let action = Action::WriteFile(WriteFile {
         held_by: None,
         is_last: false,
-        keeps_value: super::identity::keeps_value(desired, facts, path),
+        keeps_value: keeps_value(desired, facts, path),
         others: Payload::default(),
         path: path.clone(),
         digest,
@@ -145,6 +147,13 @@ fn write(
         None => reason,
     };
     Ok(Some(Step::new(action, reason)))
+}
+
+/// Whether a flag file gives the running agent the value that it has; `None` if its values were not read. Mesos compares
+/// values, wherever they come from (`operator==` of `SlaveInfo` in src/common/type_utils.cpp of 0.28.2).
+fn keeps_value(desired: &DesiredHost, facts: &Facts, path: &HostPath) -> Option<bool> {
+    let is_read = facts.running.services.contains_key(&Program::MesosAgent);
+    is_read.then(|| takeover::keeps(desired, facts, path.as_str()))
 }
 
 /// Describes how the file's current mode, owner and group differ from the desired ones; `None` if they match.

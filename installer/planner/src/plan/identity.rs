@@ -7,8 +7,10 @@ use super::{Action, FileChange, Step};
 use crate::takeover::{self, Difference};
 use config::desired::{DesiredHost, ManagedUnit};
 use facts::Facts;
-use facts::running::Program;
 use model::HostPath;
+
+/// `keep-agent-id` writes this file, and `mesos-init-wrapper` would pass it in addition to the site's resources.
+pub(super) const PINNED_RESOURCES: &str = "/run/mesos-agent-resources";
 
 /// The steps that delete a service's stored identity: the configuration that a service such as the Mesos agent saves at
 /// its first start. A step is added if the plan's file changes (`files`) alter that configuration.
@@ -35,8 +37,8 @@ pub(super) fn steps(desired: &DesiredHost, facts: &Facts, files: &[Step]) -> Vec
     steps
 }
 
-/// Returns the paths of the files that `steps` change and that configure the service's identity. The identity is the
-/// configuration that a service such as the Mesos agent saves at its first start. After a change to any of these files,
+/// Returns the changed files and dropped settings that configure the service's identity. The identity is the
+/// configuration that a service such as the Mesos agent saves at its first start. After a change to any of them,
 /// the service must discard that state and start as a new instance.
 pub(super) fn changes(
     unit: &ManagedUnit,
@@ -78,20 +80,13 @@ fn is_implied(difference: &Difference) -> bool {
     let value = difference.running.as_deref().unwrap_or_default();
     match difference.setting.as_str() {
         "default_role" => value == "*",
-        "resources" => value.ends_with(super::site_units::PINNED_RESOURCES),
+        "resources" => value.ends_with(PINNED_RESOURCES),
         "resources/cpus" | "resources/mem" | "resources/disk" => {
             value.parse::<u64>().is_ok_and(|amount| amount > 0)
         }
         "resources/ports" => value == "[31000-32000]",
         _ => false,
     }
-}
-
-/// Whether a flag file gives the running agent the value that it has; `None` if its values were not read. Mesos compares
-/// values, wherever they come from (`operator==` of `SlaveInfo` in src/common/type_utils.cpp of 0.28.2).
-pub(super) fn keeps_value(desired: &DesiredHost, facts: &Facts, path: &HostPath) -> Option<bool> {
-    let is_read = facts.running.services.contains_key(&Program::MesosAgent);
-    is_read.then(|| takeover::keeps(desired, facts, path.as_str()))
 }
 
 /// Returns the paths that `steps` write or remove and that are listed in `files`. A change of only the owner or mode

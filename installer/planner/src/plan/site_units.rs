@@ -1,15 +1,13 @@
 //! Plans how `reset` returns the units that predate the tool to their earlier state.
 
 use super::files::removal;
+use super::identity::PINNED_RESOURCES;
 use super::units::{is_unit_file, reads};
 use super::{Action, AwaitHealthy, Disable, Enable, Payload, Restart, Start, Step, tasks};
 use config::desired::{DesiredHost, HealthCheck, ManagedUnit, Probe};
 use config::receipt::Receipt;
 use facts::{Facts, UnitFacts};
 use model::HostPath;
-
-/// `keep-agent-id` writes this file, and `mesos-init-wrapper` would pass it in addition to the site's resources.
-pub(super) const PINNED_RESOURCES: &str = "/run/mesos-agent-resources";
 
 /// Whether the site's version of a unit can run after a reset. A quorum member cannot, because its original files may
 /// list other members.

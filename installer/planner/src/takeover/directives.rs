@@ -51,6 +51,20 @@ mod tests {
     use super::*;
 
     #[test]
+    fn fuzz_unit_files() {
+        testkit::fuzz::feed(
+            "a unit file",
+            &[b"[Service]\nExecStop=/a \\\n b\nEnvironment=\"A=b\" C=d\n"],
+            |text| {
+                let file = Directives::parse(text);
+                assert!(
+                    file.missing_from(&file).is_empty() && file.variables().all(|name| !name.contains('='))
+                );
+            },
+        );
+    }
+
+    #[test]
     fn comments_and_continued_lines_are_no_directives() {
         let text = "[Service]\n#ExecStart=/bin/a\nExecStop = /bin/b \\\n -p=hunter2\nEnvironment=\"A=b C=d\" E=f\nNice=5\nAfter=a";
         let file = Directives::parse(text.as_bytes());
