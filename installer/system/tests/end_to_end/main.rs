@@ -26,6 +26,7 @@ mod draining;
 mod emergencies;
 mod ensemble;
 mod everything;
+mod existing;
 mod external;
 mod firewall;
 mod foreign;

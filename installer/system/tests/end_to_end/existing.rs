@@ -1,0 +1,164 @@
+//! Follows `docs/existing-clusters.md` on the cluster of `scripts/handmade`, which the tool did not install.
+
+use std::process::Command;
+
+use camino::Utf8Path;
+use serde_json::Value;
+
+use crate::harness::{Lab, Run, text};
+use system::packages::{packages, release};
+use testkit::page::{Page, root};
+
+const AGENTS: [&str; 2] = ["agent-1", "agent-2"];
+
+/// Prints the packages and processes that `--calico-only` leaves to the site.
+const MASTER_SERVICES: &str =
+    "rpm -q mesos marathon mesosphere-zookeeper && systemctl show -p MainPID mesos-master marathon zookeeper";
+
+const AGENT_ID: &str = "basename $(readlink /{tmp,var}/mesos/meta/slaves/latest)";
+
+/// Prints what `reset` must restore on an agent. The Calico units and calicoctl exist only in one form.
+const AGENT_SETUP: &str = r"units='docker.socket docker calico calico-libnetwork'
+systemctl cat $units
+systemctl show -p Id,ActiveState,UnitFileState $units mesos-slave
+sha256sum /usr/bin/calicoctl /etc/sysconfig/calico /etc/default/mesos{,-slave}
+for unit in docker mesos-slave; do tr '\0' '\n' </proc/$(systemctl show --value -p MainPID $unit)/cmdline | sort; done
+docker info --format '{{.Labels}} {{.ClusterStore}}'";
+
+#[test]
+fn calico_is_added_beside_mesos_and_removed_again() {
+    let site = Site::install("existing-plain", "plain", 1);
+    let (services, setup) = (site.lab.on("master-1", MASTER_SERVICES), site.on_agents(AGENT_SETUP));
+
+    site.follow("--calico-only");
+    site.run("calico-mesos-install plan inventory.toml --detailed-exitcode");
+    assert_eq!(site.on_agents("docker info --format '{{.Labels}}'"), ["[site=prod]"; 2]);
+
+    site.follow("reset inventory.toml --yes");
+    assert_eq!(site.on_agents(AGENT_SETUP), setup);
+    assert_eq!(site.lab.on("master-1", MASTER_SERVICES), services);
+}
+
+#[test]
+fn one_agent_is_taken_over_and_returned_and_then_the_cluster_is_taken_over_and_secured() {
+    let mut site = Site::install("existing-calico", "calico", 1);
+    let setup = site.on_agents(AGENT_SETUP);
+    site.follow("101 >inventory.toml");
+
+    site.follow("apply inventory.toml --limit");
+    site.follow("reset inventory.toml --limit");
+    assert_eq!(site.on_agents(AGENT_SETUP), setup);
+
+    site.take_over();
+    site.secure();
+}
+
+#[test]
+fn three_masters_are_taken_over() {
+    let site = Site::install("existing-three", "calico", 3);
+    site.follow("101 >inventory.toml");
+    site.take_over();
+}
+
+/// The hand-made cluster, and an operator's home directory with SSH access to it.
+struct Site {
+    lab: Lab,
+}
+
+impl Site {
+    fn install(name: &str, form: &str, masters: usize) -> Self {
+        let site = Self { lab: Lab::up(name, masters, 2) };
+        let packages = packages();
+        site.fixture(&["install", form, packages.as_str()]);
+        // With this copy, `build` finds its packages up to date.
+        site.run(&format!(
+            "cp -a '{packages}' dist && mkdir .ssh && cp -p lab/id_ed25519 lab/known_hosts .ssh"
+        ));
+        site
+    }
+
+    #[track_caller]
+    fn fixture(&self, arguments: &[&str]) -> String {
+        let mut command = Command::new(root().join("scripts/handmade/cluster"));
+        let output = command.args(["--dir", self.lab.dir().as_str()]).args(arguments).output().unwrap();
+        assert!(output.status.success(), "{}{}", text(&output.stdout), text(&output.stderr));
+        text(&output.stdout)
+    }
+
+    fn on_agents(&self, script: &str) -> [String; 2] {
+        AGENTS.map(|agent| self.lab.on(agent, script))
+    }
+
+    /// Runs the operator's command line, which must succeed. The tool prints JSON, unless its output is redirected.
+    #[allow(clippy::print_stdout, reason = "the output of a failed test shows how far it came")]
+    fn run(&self, line: &str) -> Run {
+        println!("$ {line}");
+        let json =
+            if line.starts_with("calico-mesos-install") && !line.contains('>') { "--json" } else { "" };
+        let (home, bin) = (self.lab.path(""), Utf8Path::new(system::TOOL).parent().unwrap());
+        let mut shell = Command::new("sh");
+        shell
+            .args(["-c", &format!("PATH='{bin}':$PATH; {line} {json}")])
+            .env("HOME", &home)
+            .current_dir(&home);
+        Run::of(shell).exit(0)
+    }
+
+    /// Runs the last block of the page that contains `words`.
+    fn follow(&self, words: &str) {
+        let page = Page::read("docs/existing-clusters.md".as_ref());
+        let block = page.blocks.iter().rfind(|block| block.text.contains(words)).unwrap();
+        for shown in block.shown() {
+            let line = shown.command.replace("172.24.197.101", &self.lab.address(101));
+            match line.split(' ').nth(1).unwrap() {
+                // The real programs come without their sources.
+                "build" if release() != "lab" => {}
+                "apply" => self.change(&line, &["check"]),
+                // It does not drain.
+                "reset" => self.change(&line, &["check", "--allow-outages"]),
+                _ => drop(self.run(&line)),
+            }
+        }
+    }
+
+    /// Runs a command that may restart only the Docker tasks in its plan, and then the fixture's `check`.
+    #[allow(clippy::print_stdout, reason = "the client's counts are a result of the test")]
+    fn change(&self, line: &str, check: &[&str]) {
+        let ids = self.on_agents(AGENT_ID);
+        self.fixture(&["mark"]);
+        let run = self.run(line);
+        let result: Value = serde_json::from_str(&self.fixture(check)).unwrap();
+        println!("{result}");
+
+        let overview = run.events.iter().find(|event| event["type"] == "takeover");
+        let announced: String = match overview {
+            Some(overview) => overview["restarted_tasks"].to_string(),
+            None => run.events.iter().filter(|event| event["type"] == "plan").map(Value::to_string).collect(),
+        };
+        for task in result["restarted"].as_array().unwrap() {
+            let (short_id, _) = task.as_str().unwrap().split_once('-').unwrap();
+            assert!(short_id.starts_with("web.") || short_id.starts_with("api."), "{task} is not in Docker");
+            assert!(announced.contains(short_id), "the plan does not list {task}: {announced}");
+        }
+        assert_eq!(self.on_agents(AGENT_ID), ids);
+    }
+
+    fn take_over(&self) {
+        self.follow("verify inventory.toml --tasks");
+        self.run("calico-mesos-install plan inventory.toml --detailed-exitcode");
+        for host in self.lab.inventory["hosts"].as_array().unwrap() {
+            let of_site = r"rpm -qa --qf '%{NAME} %{RELEASE}\n' | grep -E 'centos7|el7'";
+            assert_eq!(self.lab.on(host["name"].as_str().unwrap(), of_site), "docker-ce 3.el7");
+        }
+    }
+
+    /// Enables TLS.
+    fn secure(&mut self) {
+        let apply = "calico-mesos-install apply inventory.toml --yes";
+        self.lab.inventory =
+            fs_err::read_to_string(self.lab.path("inventory.toml")).unwrap().parse().unwrap();
+        self.lab.set("tls", "mode", "generate");
+        // With the real programs, tasks on Calico networks can be unreachable for some seconds.
+        self.change(apply, &["check", "--allow-outages"]);
+    }
+}
