@@ -152,7 +152,7 @@ impl Site {
         }
     }
 
-    /// Enables TLS.
+    /// Enables TLS, secrets and the firewall.
     fn secure(&mut self) {
         let apply = "calico-mesos-install apply inventory.toml --yes";
         self.lab.inventory =
@@ -160,5 +160,18 @@ impl Site {
         self.lab.set("tls", "mode", "generate");
         // With the real programs, tasks on Calico networks can be unreachable for some seconds.
         self.change(apply, &["check", "--allow-outages"]);
+
+        let options = self.lab.inventory["vars"]["marathon_options"].as_table_mut().unwrap();
+        options.remove("mesos_authentication_principal").unwrap();
+        self.lab.set("access", "secrets", "secrets.toml");
+        self.lab.set("vars", "mesos_authentication", "accepted");
+        self.change(apply, &["check"]);
+        self.lab.unset("vars", "mesos_authentication");
+        self.change(apply, &["check"]);
+
+        self.lab.set("access", "firewall", "nftables");
+        self.change(apply, &["check"]);
+        self.run("calico-mesos-install verify inventory.toml --tasks");
+        self.run("calico-mesos-install plan inventory.toml --detailed-exitcode");
     }
 }
