@@ -236,7 +236,13 @@ mod tests {
         let data = Data::built_in();
         let warns = |text: &str| dns_refresh::warning(&testkit::fixtures::resolve(text, &data).0).is_some();
         for (masters, agents, seconds) in [(1, 0, 1), (3, 198, 1), (3, 199, 2), (5, 500, 7), (1, 2000, 101)] {
-            let args = Args { masters, agents, containerizers: Vec::new(), schema: String::new() };
+            let args = Args {
+                masters,
+                agents,
+                containerizers: Vec::new(),
+                schema: String::new(),
+                import: Default::default(),
+            };
             let text = inventory(&args, &data).unwrap();
             let setting = |seconds: u32| format!("mesos_dns_refresh = \"{seconds}s\"");
             assert!(text.contains(&setting(seconds)) && !warns(&text), "{agents}");

@@ -113,9 +113,9 @@ impl Site {
             match line.split(' ').nth(1).unwrap() {
                 // The real programs come without their sources.
                 "build" if release() != "lab" => {}
-                "apply" => self.change(&line, &["check"]),
-                // It does not drain.
-                "reset" => self.change(&line, &["check", "--allow-outages"]),
+                // An agent that was taken over is not drained.
+                "reset" if line.contains("--limit") => self.change(&line, &["check", "--allow-outages"]),
+                "apply" | "reset" => self.change(&line, &["check"]),
                 _ => drop(self.run(&line)),
             }
         }
