@@ -26,7 +26,7 @@ hosts = [
 ]
 "#;
 
-const BUILT_IN: &str = ". : [ break builtin cd command continue declare echo eval exec exit export false hash kill local mapfile printf pwd read return set shift \
+const BUILT_IN: &str = ". : [ break builtin cd command compgen continue declare echo eval exec exit export false hash kill local mapfile printf pwd read return set shift \
                         shopt source test trap true type ulimit umask unset wait";
 
 /// Programs that hosts need not have, with the reasons.
