@@ -95,16 +95,16 @@ fn stopped(
         Some(line) => format!("Keep the running value with `{line}`"),
         None => "Make the inventory match the running value".to_owned(),
     };
-    let remedy = format!("{keep}. If the applications work without it, pass `--skip-check takeover`.");
+    let help = format!("{keep}. If the applications work without it, pass `--skip-check takeover`.");
     let Some(apps) = apps else {
         let seen = format!("Marathon does not list its applications, and {change} may stop some");
         let running = &subject.facts.running;
         let is_used = running.services.contains_key(&Program::Marathon) || !running.tasks.is_empty();
-        return Some(subject.problem(if is_used { Level::Failed } else { Level::Warned }, seen, remedy));
+        return Some(subject.problem(if is_used { Level::Failed } else { Level::Warned }, seen, help));
     };
     let stopped = reliance.applications(apps, cluster);
     (!stopped.is_empty())
-        .then(|| subject.problem(Level::Failed, format!("{change} would stop {}", few(stopped)), remedy))
+        .then(|| subject.problem(Level::Failed, format!("{change} would stop {}", few(stopped)), help))
 }
 
 /// The planned `mesos_user` of a running Marathon, if it has another one now.
