@@ -30,7 +30,7 @@ await() {
 
 start() { systemctl enable --quiet --now "$@"; }
 
-zookeeper_serves() { { echo srvr >&0 && grep ^Mode; } <>"/dev/tcp/$address/2181"; }
+zookeeper_serves() { { echo srvr >&0 && timeout 5 grep ^Mode; } <>"/dev/tcp/$address/2181"; }
 
 set_up_zookeeper() {
     if [ ${#masters[@]} -gt 1 ]; then

@@ -219,7 +219,9 @@ impl Lab {
     }
 
     fn ssh(&self) -> Command {
-        let mut ssh = Command::new("ssh");
+        let mut ssh = Command::new("timeout");
+        // A script that hangs must fail its test, which then shows it.
+        ssh.args(["--foreground", "--verbose", "10m", "ssh"]);
         // Its own remarks are no output of the script.
         ssh.current_dir(self.dir()).stdin(Stdio::null()).args(["-F", "none", "-E", "../ssh.log"]);
         ssh.args(SSH_OPTIONS.map(|option| format!("-o{option}")));

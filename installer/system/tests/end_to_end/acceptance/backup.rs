@@ -125,7 +125,7 @@ pub(crate) fn repair_one_master(lab: &mut Lab) {
             &format!("{ERASE} && systemctl start --no-block zookeeper etcd mesos-master marathon"),
         );
         lab.eventually_on("master-2", "etcd has a leader", &format!("{ETCDCTL} get saved"));
-        let mode = "exec 3<>/dev/tcp/127.0.0.1/2181 && echo srvr >&3 && grep Mode: <&3";
+        let mode = "exec 3<>/dev/tcp/127.0.0.1/2181 && echo srvr >&3 && timeout 5 grep Mode: <&3";
         lab.eventually_on("master-2", "ZooKeeper has a leader", mode);
         let saved = lab.run("backup", &["--out", lab.path("cluster.backup").as_str()]).exit(0);
         saved.assert_check("backup", "master-1", &["etcd.service is not healthy", "the backup is complete"]);

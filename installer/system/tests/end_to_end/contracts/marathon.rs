@@ -171,10 +171,11 @@ fn a_leader_that_loses_zookeeper_blocks_the_election(lab: &Lab) {
     let has_port = |host: &str| !lab.on(host, "ss -Hltn sport = 5055").is_empty();
     lab.on(leader, "systemctl stop marathon-watchdog");
     lab.on("master-1", "systemctl restart zookeeper");
+    // ZooKeeper 3.8 never closes a connection that it accepts before it has a database.
     lab.eventually_on(
         "master-1",
         "ZooKeeper",
-        "exec 3<>/dev/tcp/master-1/2181; echo srvr >&3; grep Mode: <&3",
+        "exec 3<>/dev/tcp/master-1/2181; echo srvr >&3; timeout 5 grep Mode: <&3",
     );
     eventually("two refusals", LIMIT, || {
         let statuses = HOSTS.map(|host| ask(lab, host, "/ping", "").0);
