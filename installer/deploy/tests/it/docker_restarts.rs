@@ -150,3 +150,13 @@ fn mesos_dns_does_not_switch_to_a_copy_that_does_not_exist_yet() {
     bench.hosts.host("a1").failing_ports.clear();
     assert!(apply(&bench, &desired[1..2]).is_ok());
 }
+
+#[test]
+fn the_copy_is_not_stopped_under_readers_outside_the_run() {
+    let (before, _) = cluster(["'master', 'state-copy'", "'agent', 'task-dns'"]);
+    let (mut bench, desired) = cluster(["'master'", "'agent', 'task-dns'"]);
+    (bench.hosts, bench.runs) = (before.hosts, before.runs);
+    let seen = refusal(&bench, &desired[..2]).seen;
+    assert_eq!(seen, "state-copy would stop, but mesos-dns may still use it on a2");
+    assert!(apply(&bench, &desired).is_ok());
+}

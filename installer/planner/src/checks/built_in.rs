@@ -532,7 +532,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     BuiltIn {
         name: "needed-services",
         about: "a running service is restarted only if the services that it newly needs are running \
-             or part of the run",
+             or part of the run, and loses none while it is outside the run",
         looks_at: "the restarts in the plan, and a test connection to each member that `--limit` excludes",
         why: "Docker would come back without its cluster store, or Mesos-DNS without names",
         remedy: "add the needed service's hosts to `--limit`",

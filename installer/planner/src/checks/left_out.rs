@@ -4,6 +4,7 @@ use super::{Input, Problem, Subject};
 use crate::plan::restarts;
 use config::desired::ManagedUnit;
 use config::resolve::{ClusterHost, Member, majority};
+use facts::finding::Level;
 use facts::{Answer, Question};
 use model::RoleName;
 use model::diagnostic::few;
@@ -42,7 +43,8 @@ pub(super) fn spare_members(input: &Input<'_>) -> Vec<Problem> {
     problems
 }
 
-/// Excludes a host whose running service would be restarted to use a service that does not run yet.
+/// Excludes a host whose running service would be restarted to use a service that does not run yet, and refuses to
+/// stop one that hosts outside the run use.
 pub(super) fn needed_services(input: &Input<'_>) -> Vec<Problem> {
     let of_host = |(subject, asked): (&Subject<'_>, &[(Question, Answer)])| {
         let plan = subject.plan.ok()?;
@@ -58,7 +60,27 @@ pub(super) fn needed_services(input: &Input<'_>) -> Vec<Problem> {
             Some(subject.exclude(seen, format!("Add `@{role}` to `--limit`.")))
         })
     };
-    input.asked().filter_map(of_host).collect()
+    let stopped = input.hosts.iter().filter_map(|subject| stopped_optional_need(input, subject));
+    input.asked().filter_map(of_host).chain(stopped).collect()
+}
+
+/// When the last hosts lose an optional dependency, its users outside the run are still configured for it.
+fn stopped_optional_need(input: &Input<'_>, subject: &Subject<'_>) -> Option<Problem> {
+    let cluster = input.cluster;
+    let mut removed =
+        subject.facts.receipt.as_ref()?.roles.iter().filter(|role| !subject.host.has(role.as_str()));
+    removed.find_map(|role| {
+        let user = cluster
+            .roles
+            .iter()
+            .find(|user| user.needs.iter().any(|need| need.optional && need.role.value == *role))?;
+        let hosts = cluster.with_role(user.name.as_str()).map(|host| host.name.as_str());
+        let left_out = Vec::from_iter(hosts.filter(|host| input.leaves_out(host)));
+        (!cluster.has(role.as_str()) && !left_out.is_empty()).then(|| {
+            let seen = format!("{role} would stop, but {} may still use it on {}", user.name, few(left_out));
+            subject.problem(Level::Failed, seen, format!("Add `@{}` to `--limit`.", user.name))
+        })
+    })
 }
 
 /// An installed unit gains an optional dependency when other hosts get that role. Returns such a role and its hosts, if
