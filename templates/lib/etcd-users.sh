@@ -51,6 +51,9 @@ etcd_users_with() {
     done
 }
 
+# is_managed_etcd_user USER ROLES: whether the user has a member's role, or one from `etcd_users_with`. Others are the site's.
+is_managed_etcd_user() { [[ $2 =~ \"role\":\"(root|"$1"-[0-9]+)\" ]]; }
+
 # set_etcd_keys READ WRITE: sets $etcd_keys to the JSON for two fields of `json_rows`.
 set_etcd_keys() {
     local comma='","'

@@ -72,11 +72,16 @@ fn etcd_starts_from_the_backup_of_a_membership_change() {
 
 #[test]
 #[ignore = "needs root and etcd"]
-fn users_follow_the_inventory_and_a_retiring_agent_keeps_its_own() {
+fn users_follow_the_inventory_except_those_of_a_retiring_agent_and_of_the_site() {
     let mut host = member(&format!("{INVENTORY}etcd_clients = ['old:/old/*', 'site:/old/*']{TLS}"));
     host.write("etcd/users.write").unwrap();
     assert_eq!(host.sh(&format!("curl -fsS {ETCD}/v2/auth/enable")), r#"{"enabled":true}"#);
 
+    host.sh(&format!(
+        r#"put() {{ curl -fsS -X PUT {ETCD}/v2/auth/$1 -d "$2"; }}
+        put roles/readers '{{"role": "readers"}}' && put roles/unused '{{"role": "unused"}}' &&
+            put users/monitor '{{"user": "monitor", "password": "p", "roles": ["readers"]}}'"#
+    ));
     host.put("/calico/bgp/v1/host/a2/ip_addr_v4", "10.0.0.12");
     let one_agent = INVENTORY.replace("{1..2}", "1").replace("{11..12}", "11");
     let retiring = "[[hosts]]\nname = 'a2'\naddress = '10.0.0.12'\nroles = []\n";
