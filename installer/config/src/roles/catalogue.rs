@@ -19,6 +19,8 @@ pub struct Catalogue {
     roles: BTreeMap<RoleName, Role>,
     /// The releases that the roles can be used with.
     pub(crate) releases: Releases,
+    /// The optional dependencies that the cluster does not use, as pairs of the dependent role and the needed one.
+    pub unused_needs: Vec<(RoleName, RoleName)>,
 }
 
 impl Catalogue {
@@ -55,7 +57,7 @@ impl Catalogue {
                 ),
             }
         }
-        let catalogue = Self { roles, releases: Releases::new(data) };
+        let catalogue = Self { roles, releases: Releases::new(data), unused_needs: Vec::new() };
         if diagnostics.is_empty() {
             diagnostics.extend(catalogue.check());
         }
@@ -76,8 +78,11 @@ impl Catalogue {
         mut self: Arc<Self>,
         is_used: impl Fn(&RoleName) -> bool,
     ) -> Arc<Self> {
-        for role in Arc::make_mut(&mut self).roles.values_mut() {
-            role.definition.needs.retain(|need| !need.optional || is_used(&need.role.value));
+        let Self { roles, unused_needs, .. } = Arc::make_mut(&mut self);
+        for (name, role) in roles {
+            let unused =
+                role.definition.needs.extract_if(.., |need| need.optional && !is_used(&need.role.value));
+            unused_needs.extend(unused.map(|need| (name.clone(), need.role.value)));
         }
         self
     }

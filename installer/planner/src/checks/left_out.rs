@@ -66,19 +66,14 @@ pub(super) fn needed_services(input: &Input<'_>) -> Vec<Problem> {
 
 /// When the last hosts lose an optional dependency, its users outside the run are still configured for it.
 fn stopped_optional_need(input: &Input<'_>, subject: &Subject<'_>) -> Option<Problem> {
-    let cluster = input.cluster;
-    let mut removed =
-        subject.facts.receipt.as_ref()?.roles.iter().filter(|role| !subject.host.has(role.as_str()));
-    removed.find_map(|role| {
-        let user = cluster
-            .roles
-            .iter()
-            .find(|user| user.needs.iter().any(|need| need.optional && need.role.value == *role))?;
-        let hosts = cluster.with_role(user.name.as_str()).map(|host| host.name.as_str());
+    let installed = &subject.facts.receipt.as_ref()?.roles;
+    let mut removed = input.cluster.roles.unused_needs.iter().filter(|(_, role)| installed.contains(role));
+    removed.find_map(|(user, role)| {
+        let hosts = input.cluster.with_role(user.as_str()).map(|host| host.name.as_str());
         let left_out = Vec::from_iter(hosts.filter(|host| input.leaves_out(host)));
-        (!cluster.has(role.as_str()) && !left_out.is_empty()).then(|| {
-            let seen = format!("{role} would stop, but {} may still use it on {}", user.name, few(left_out));
-            subject.problem(Level::Failed, seen, format!("Add `@{}` to `--limit`.", user.name))
+        (!left_out.is_empty()).then(|| {
+            let seen = format!("{role} would stop, but {user} may still use it on {}", few(left_out));
+            subject.problem(Level::Failed, seen, format!("Add `@{user}` to `--limit`."))
         })
     })
 }
