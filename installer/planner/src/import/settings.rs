@@ -60,7 +60,11 @@ fn temporary_work_dir<'a>(found: &'a SiteHost, host: &ClusterHost) -> Option<&'a
 
 /// What the operator must know about a host, given its state in the finished inventory.
 pub(super) fn warnings(found: &SiteHost, host: &ClusterHost, desired: &DesiredHost) -> Vec<String> {
-    let lost = Difference::all(desired, &found.running).into_iter().filter(Difference::is_lost);
+    let is_public_name = |it: &Difference| {
+        it.is_given && it.setting == "hostname" && it.running != Some(host.address.to_string())
+    };
+    let lost =
+        Difference::all(desired, &found.running).into_iter().filter(|it| it.is_lost() || is_public_name(it));
     let lost = lost.map(|Difference { program, setting, running, .. }| match running.unwrap_or_default() {
         value if value.contains(redact::MARK) => {
             format!(
@@ -79,5 +83,9 @@ pub(super) fn warnings(found: &SiteHost, host: &ClusterHost, desired: &DesiredHo
         let is_managed = desired.units.iter().any(|own| own.name.as_str() == program.unit());
         is_managed.then(|| format!("{program} runs in {unit}, but the tool manages only {}", program.unit()))
     });
-    lost.chain(temporary).chain(other_units).collect()
+    let password = found.value(Program::Marathon, "http_credentials").map(|_| {
+        "Marathon has a password, which the tool needs for its requests: see docs/existing-clusters.md"
+            .to_owned()
+    });
+    lost.chain(password).chain(temporary).chain(other_units).collect()
 }

@@ -102,10 +102,12 @@ fn of_program(program: Program, service: &Service, desired: &DesiredHost) -> Vec
 fn is_derived(program: Program, setting: &str, running: &str, planned: &str) -> bool {
     match setting {
         "zk" | "master" => znode(running) == znode(planned) && !running.contains('@'),
-        "containerizers" => items(running, ',').is_subset(&items(planned, ',')),
+        "containerizers" | "$NO_PROXY" | "$no_proxy" => items(running, ',').is_subset(&items(planned, ',')),
         "$HOSTNAME" | "myid" => running.is_empty(),
         "isolation" => items(&format!("{running},{NETWORK_ISOLATOR}"), ',') == items(planned, ','),
         "peer port" | "election port" => running.is_empty() || planned.is_empty(),
+        // A proxy on the host may be what protects Marathon.
+        "http_address" => !running.starts_with("127.") && running != "localhost",
         "docker" => running == DOCKER_WRAPPER,
         "ETCD_LISTEN_CLIENT_URLS" | "ETCD_LISTEN_PEER_URLS" => {
             running.is_empty() || running.split(',').any(|url| port(url) == port(planned))
@@ -127,7 +129,7 @@ fn wiring(program: Program) -> &'static str {
         Program::MesosAgent => {
             "$ETCD_* $LIBPROCESS_ADVERTISE_IP $LIBPROCESS_IP $MESOS_NATIVE_* advertise_ip ip_discovery_command"
         }
-        Program::Marathon => "$LIBPROCESS_ADVERTISE_IP $LIBPROCESS_IP $MESOS_NATIVE_* hostname http_address",
+        Program::Marathon => "$LIBPROCESS_ADVERTISE_IP $LIBPROCESS_IP $MESOS_NATIVE_* hostname",
         Program::Docker => "$CALICO_* $ETCD_* $OTHER_ETCD_MEMBERS cluster-advertise cluster-store",
         Program::CalicoNode | Program::CalicoLibnetwork => "$ETCD_* $FELIX_ETCD* $IP",
     }

@@ -121,6 +121,12 @@ fn line(program: Program, setting: &str, value: &str, host: &ClusterHost, roles:
         (Program::Etcd, "ETCD_LISTEN_PEER_URLS") => set("etcd_peer_port", port(value)?),
         (Program::Etcd, "ETCD_WAL_DIR") => set("etcd_wal_dir", value.strip_suffix("/wal")?),
         (Program::Docker, "command") => set("docker_daemon", value),
+        // `docker_bridge_network` gives the bridge its network's first address.
+        (Program::Docker, "bip")
+            if value.parse::<ipnet::Ipv4Net>().is_ok_and(|it| it.hosts().next() != Some(it.addr())) =>
+        {
+            Some(Line::list("docker_options", [format!("--bip={value}")]))
+        }
         (Program::CalicoNode, "image") => set("calico_node_image", value),
         (Program::CalicoNode, "$AS") => set("calico_bgp_as", value),
         (Program::CalicoLibnetwork, "image") => set("calico_libnetwork_image", value),

@@ -39,12 +39,36 @@ fn credentials_are_listed_without_their_values() {
     ]);
     assert!(!format!("{site:?}").contains("hunter2"));
     let text = imported(&site, false).text;
-    for setting in
-        ["$MESOSPHERE_HTTP_CREDENTIALS", "ssl_keystore_password", "zk", "$JAVA_OPTS", "$https_proxy"]
-    {
+    for setting in ["http_credentials", "ssl_keystore_password", "zk", "$JAVA_OPTS", "$https_proxy"] {
         assert!(text.contains(&format!("`{setting}` has a credential")), "{setting}: {text}");
     }
     assert!(!text.contains("redacted"), "{text}");
+    assert!(imported(&site, true).text.contains("Marathon has a password"));
+}
+
+#[test]
+fn dockers_proxy_and_bridge_address_are_kept() {
+    let mut site = site(&[]);
+    let docker = site.hosts[1].running.services.get_mut(&facts::running::Program::Docker).unwrap();
+    docker
+        .settings
+        .extend([("$NO_PROXY".into(), "localhost".into()), ("bip".into(), "172.17.42.1/16".into())]);
+    let text = imported(&site, false).text;
+    assert!(text.contains(r#"NO_PROXY = "localhost""#) && text.contains("--bip=172.17.42.1/16"), "{text}");
+    assert!(!text.contains("cannot express"), "{text}");
+}
+
+#[test]
+fn marathons_public_name_and_loopback_address_are_not_dropped_silently() {
+    let mut site = site(&[]);
+    let marathon = site.hosts[0].running.services.get_mut(&facts::running::Program::Marathon).unwrap();
+    marathon
+        .settings
+        .extend([("hostname".into(), "apps.example".into()), ("http_address".into(), "127.0.0.1".into())]);
+    let text = imported(&site, false).text;
+    for setting in ["hostname", "http_address"] {
+        assert!(text.contains(&format!("cannot express marathon's `{setting}`")), "{text}");
+    }
 }
 
 #[test]
