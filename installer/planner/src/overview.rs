@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::checks::{Input, Subject};
+use crate::checks::{Input, Subject, at};
 use crate::plan::{HostPlan, Interruption};
 use crate::takeover::{Line, added_settings, differences, pool_lines};
 use config::resolve::Cluster;
@@ -52,7 +52,8 @@ impl Overview {
         let mut restarted_tasks = BTreeMap::new();
         for subject in used {
             let host = &subject.host.name;
-            for change in changes(input.cluster, subject).chain(pool_change(input.cluster, subject)) {
+            let others = pool_change(input.cluster, subject).into_iter().chain(wrapper_change(subject));
+            for change in changes(input.cluster, subject).chain(others) {
                 settings.entry(change).or_default().push(host.clone());
             }
             let Ok(plan) = subject.plan else { continue };
@@ -80,7 +81,9 @@ fn changes(cluster: &Cluster, subject: &Subject<'_>) -> impl Iterator<Item = Set
     let mut shown = differences(subject.desired, subject.facts);
     shown.retain(|it| it.planned.is_some() || !added.contains(&(it.program, it.setting.clone())));
     // Wiring that only appears or disappears would bury the rows that need a decision.
-    shown.retain(|it| !it.is_derived || it.running.is_some() && it.planned.is_some());
+    shown.retain(|it| {
+        !it.is_derived || it.setting == "cluster-store" || it.running.is_some() && it.planned.is_some()
+    });
     shown.into_iter().map(move |difference| SettingChange {
         keep: Vec::from_iter(
             Line::keeping(&difference, subject.host, &cluster.roles).map(|line| line.to_string()),
@@ -89,6 +92,20 @@ fn changes(cluster: &Cluster, subject: &Subject<'_>) -> impl Iterator<Item = Set
         setting: difference.setting,
         running: difference.running.map(&general),
         planned: difference.planned.map(&general),
+        hosts: Vec::new(),
+    })
+}
+
+/// The one flag that changes on an agent that stays the site's.
+fn wrapper_change(subject: &Subject<'_>) -> Option<SettingChange> {
+    let running = subject.facts.running.services.get(&Program::MesosAgent)?.value("docker");
+    let planned = at(&subject.desired.files, "/etc/mesos-slave/docker")?.content.trim();
+    (!subject.host.has(Program::MesosAgent.role()) && running != Some(planned)).then(|| SettingChange {
+        program: Program::MesosAgent.to_string(),
+        setting: "docker".to_owned(),
+        running: running.map(str::to_owned),
+        planned: Some(planned.to_owned()),
+        keep: Vec::new(),
         hosts: Vec::new(),
     })
 }

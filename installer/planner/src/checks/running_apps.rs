@@ -51,7 +51,9 @@ fn reliance<'a>(difference: &'a Difference, subject: &Subject<'a>) -> Option<Rel
         (Program::ZooKeeper, "dataDir" | "dataLogDir") => Reliance::Definitions,
         (Program::Etcd, "ETCD_DATA_DIR" | "ETCD_WAL_DIR") => Reliance::Addresses,
         (Program::CalicoNode, "$HOSTNAME") if running.is_some() => Reliance::Addresses,
-        (Program::Marathon, "zk") if difference.moves_znode() => Reliance::Definitions,
+        (Program::Marathon | Program::MesosAgent, "zk" | "master") if difference.moves_znode() => {
+            Reliance::Definitions
+        }
         (Program::Marathon, "mesos_role") => Reliance::Role(running?),
         (Program::Marathon, "mesos_user") if planned != Some("root") => Reliance::DefaultUser,
         (Program::Marathon, "env_vars_prefix") => Reliance::VariablePrefix(running.unwrap_or_default()),

@@ -30,6 +30,14 @@ fn calico_is_added_beside_mesos_and_removed_again() {
     let site = Site::install("existing-plain", "plain", 1);
     let (services, setup) = (site.lab.on("master-1", MASTER_SERVICES), site.on_agents(AGENT_SETUP));
 
+    let master = site.lab.address(101);
+    site.run(&format!("calico-mesos-install init --import root@{master} --calico-only >first.toml"));
+    site.run("calico-mesos-install plan first.toml >plan.txt");
+    let plan = fs_err::read_to_string(site.lab.path("plan.txt")).unwrap();
+    for part in ["docker cluster-store", "mesos-agent docker", "Tasks that will restart\n  agent-1: web."] {
+        assert!(plan.contains(part), "{part}: {plan:.3000}");
+    }
+
     site.follow("--calico-only");
     site.run("calico-mesos-install plan inventory.toml --detailed-exitcode");
     assert_eq!(site.on_agents("docker info --format '{{.Labels}}'"), ["[site=prod]"; 2]);

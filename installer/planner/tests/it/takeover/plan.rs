@@ -87,6 +87,9 @@ fn harmless_changes_are_only_listed_and_equal_hosts_share_a_row() {
     let rows = overview.settings.iter().map(|row| serde_json::to_string(row).unwrap() + "\n");
     insta::assert_snapshot!(String::from_iter(rows));
     assert!(overview.restarted_tasks["agent-1"].iter().any(|task| task.starts_with("pinned.")));
+    let converted =
+        overview.irreversible.keys().filter(|change| change.contains("changes to its data remain"));
+    assert_eq!(converted.count(), 3, "{:?}", overview.irreversible);
 }
 
 #[test]
@@ -100,6 +103,13 @@ fn a_change_that_stops_an_application_is_refused() {
         ("marathon_options.mesos_role", "#"),
     ];
     insta::assert_snapshot!(planned(&edits, |_| {}, |input| problems(input, "takeover")));
+}
+
+#[test]
+fn an_agent_is_not_sent_to_another_znode() {
+    let edits = [("[vars]", "[vars]\nmesos_zk_path = \"/other\"")];
+    let found = planned(&edits, |_| {}, |input| problems(input, "takeover"));
+    assert!(found.contains("Failed: the change of mesos-agent's master"), "{found}");
 }
 
 #[test]
