@@ -33,7 +33,7 @@ impl Site {
     /// An installed cluster in which a2 has these roles. a2 is up, but nothing shows that it is in use.
     fn new(keys: &str, roles: Option<&str>) -> Self {
         let a2 = roles.map(|roles| format!("{{ name = 'a2', address = '10.0.0.12', roles = {roles} }}"));
-        let (mut bench, desired) = Bench::installed(&format!(
+        Self::of(&format!(
             "cluster = {{ name = 'demo', release = 'lab', containerizers = ['mesos'] }}
             {keys}
             hosts = [
@@ -42,7 +42,11 @@ impl Site {
                 {}
             ]",
             a2.unwrap_or_default()
-        ));
+        ))
+    }
+
+    fn of(inventory: &str) -> Self {
+        let (mut bench, desired) = Bench::installed(inventory);
         // The other checks need the responses of real services.
         let names = checks::all(&bench.cluster.roles).into_iter().map(|check| &*check.name.leak());
         bench.skip = names.filter(|name| *name != "left-hosts").collect();
@@ -122,6 +126,23 @@ fn each_sign_of_use_keeps_the_records_until_a_later_run() {
         site.assert_keeps(why);
         site.with((sign.0, sign.1, r#"{"slaves": []}"#)).assert_deletes(&[DELETION]);
     }
+}
+
+#[test]
+fn a_master_of_the_site_is_queried_too() {
+    let site = Site::of(
+        "cluster = { name = 'demo', release = 'lab', containerizers = ['docker'] }
+        hosts = [
+            { name = 'm', address = '10.0.0.1', roles = ['etcd', 'site-mesos-master'] },
+            { name = 'a1', address = '10.0.0.11', roles = ['site-mesos-agent'] },
+        ]",
+    );
+    let site = site.reporting(RECORDS);
+    site.assert_keeps("no elected master in this run has listed its agents");
+    let site = site.with(LISTED);
+    site.assert_keeps("the master lists it");
+    let others = r#"{"slaves": [{"hostname": "a1", "pid": "slave(1)@10.0.0.11:5051"}]}"#;
+    site.with(("m", "/slaves", others)).assert_deletes(&[DELETION]);
 }
 
 #[test]

@@ -74,7 +74,8 @@ impl<'a> Evidence<'a> {
         };
         evidence.agents = input.hosts.iter().find_map(|subject| {
             let body = evidence.answer(subject, &agents_question(subject)?)?.body().ok()?;
-            Some(serde_json::from_str::<Agents>(&body).ok()?.slaves)
+            let agents = serde_json::from_str::<Agents>(&body).ok()?.slaves;
+            (subject.host.has(MASTER) || !agents.is_empty()).then_some(agents)
         });
         input.hosts.iter().for_each(|subject| evidence.read_connections(subject));
         evidence
@@ -160,7 +161,7 @@ impl<'a> Evidence<'a> {
         if !signs.of_use.is_empty() {
             return signs;
         }
-        if self.agents.is_none() && self.input.cluster.has(MASTER) {
+        if self.agents.is_none() && self.input.cluster.running(MASTER).next().is_some() {
             signs.of_use.push("no elected master in this run has listed its agents".to_owned());
         }
         if !self.silent.is_empty() {
@@ -196,12 +197,13 @@ fn probe(host: &LeftHost, port: u16) -> Option<Question> {
     Some(Question::Connect { address: host.address?.to_string(), port })
 }
 
-/// Only the elected master is queried, once it has recovered its registry. Any other lists no agents.
+/// Only the elected master is queried, once it has recovered its registry. Any other lists no agents. The facts do
+/// not show which of a site's masters leads, so all are queried, and an empty list proves nothing.
 fn agents_question(subject: &Subject<'_>) -> Option<Question> {
     let Subject { host, desired, facts, .. } = subject;
-    let port = host.port("mesos_master_port").filter(|_| host.has(MASTER))?;
-    let unit = facts::leaders(&desired.units, facts).into_iter().find(|unit| unit.role.as_str() == MASTER)?;
-    let is_ready = !plan::unhealthy(desired, facts).contains(&unit.name);
+    let port = host.port("mesos_master_port").filter(|_| host.runs(MASTER))?;
+    let unit = facts::leaders(&desired.units, facts).into_iter().find(|unit| unit.role.as_str() == MASTER);
+    let is_ready = !host.has(MASTER) || !plan::unhealthy(desired, facts).contains(&unit?.name);
     let probe = Probe::Http { path: "/slaves".to_owned(), contains: None };
     is_ready.then(|| {
         Question::of_health(&desired.secured(HealthCheck { address: host.interface(), port, probe }))
