@@ -21,7 +21,9 @@ pub(super) fn stop_with_cleanup(
     // If a service was already running tasks before the tool's first run on this host, skip the cleanup. That keeps
     // those tasks, and the network that they use. An agent that stays the site's uses that network only through Docker.
     let is_taken_over = |unit: &ManagedUnit| is_found(unit) && !is_site_role(&unit.role);
-    let had_tasks = known().any(|unit| unit.tasks.is_some() && is_taken_over(unit));
+    // Only services leave behind what tasks use.
+    let had_tasks = unit.as_str().ends_with(".service")
+        && known().any(|unit| unit.tasks.is_some() && is_taken_over(unit));
     let script =
         known().find(|known| known.name == *unit && !is_found(known) && !had_tasks)?.cleanup.clone()?;
     let stop = Stop { cleanup: Payload::new(Some(script)), ..Stop::new(unit.clone()) };

@@ -59,6 +59,7 @@ fn one_agent_is_taken_over_and_returned_and_then_the_cluster_is_taken_over_and_s
 
     site.take_over();
     site.secure();
+    site.add_and_remove_names();
 }
 
 #[test]
@@ -158,6 +159,23 @@ impl Site {
             let of_site = r"rpm -qa --qf '%{NAME} %{RELEASE}\n' | grep -E 'centos7|el7'";
             assert_eq!(self.lab.on(host["name"].as_str().unwrap(), of_site), "docker-ce 3.el7");
         }
+    }
+
+    fn add_and_remove_names(&mut self) {
+        let apply = "calico-mesos-install apply inventory.toml --yes";
+        let servers = self.on_agents("cat /etc/resolv.conf");
+        let without = self.lab.inventory["hosts"].as_array().unwrap().clone();
+        let mut hosts = without.clone();
+        for (host, role) in hosts.iter_mut().zip(["state-copy", "task-dns", "task-dns"]) {
+            host["roles"].as_array_mut().unwrap().push(role.into());
+        }
+        self.lab.set_hosts(hosts);
+        self.change(apply, &["check"]);
+        self.lab.eventually_on("agent-1", "a name", "getent hosts api.marathon.mesos");
+
+        self.lab.set_hosts(without);
+        self.change(apply, &["check"]);
+        assert_eq!(self.on_agents("cat /etc/resolv.conf"), servers);
     }
 
     /// Enables TLS, secrets and the firewall.
