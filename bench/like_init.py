@@ -30,7 +30,7 @@ def dns_settings(tool: pathlib.Path) -> dict[str, str]:
 def describe(settings: dict[str, Any]) -> str:
     """The differences from `init`, for results."""
     listed = ", ".join(f"`{name} = {toml(value)}`" for name, value in settings.items())
-    return f"{listed}; agents and load balancers have {AGENT_CPU_SHARES} CPU shares"
+    return f"{listed}; agents, load balancers and the first master have {AGENT_CPU_SHARES} CPU shares"
 
 
 class LikeInit(Lab):
@@ -52,8 +52,8 @@ class LikeInit(Lab):
         return [host["name"] for host in self.inventory["hosts"] if not role or role in host["roles"]]
 
     def favour_agents(self) -> None:
-        """Includes the load balancer, whose reloads would otherwise wait for seconds while agents start tasks."""
-        for host in self.hosts("agent") + self.hosts("marathon-lb"):
+        """Includes the load balancer and the first master, or reloads and names would wait for seconds while agents start tasks."""
+        for host in self.hosts("agent") + self.hosts("marathon-lb") + self.hosts("master")[:1]:
             self.on(host, f"echo {AGENT_CPU_SHARES} >/sys/fs/cgroup/cpu/cpu.shares")
 
     def save_journals(self) -> None:

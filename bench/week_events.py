@@ -152,6 +152,7 @@ class Week:
         self.cluster.lab("power-off", "master-1", check=True)
         time.sleep(120)
         self.cluster.lab("up", check=True)
+        self.cluster.favour_agents()
         self.cluster.await_masters()
         self._deploy()
 
