@@ -44,7 +44,7 @@ pub(super) fn clear(session: &mut Session<'_>, app: &App, next: Next) -> Result<
         ));
     }
     let (id, kept) = (&app.id, quantity(serving, "healthy task"));
-    session.progress(format!("cancelling the unfinished deployment of {id}, and keeping {kept}"));
+    session.progress(format!("cancelling the unfinished deployment of {id}, and keeping {kept} meanwhile"));
     for deployment in app.deployment_ids().filter(|id| is_plain(id)) {
         match session.marathon.call(session.hosts, &Call::cancel(deployment)) {
             Err(error) if !error.is_not_found() => return Err(error.into()),
