@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use super::{MASTER, imported, read, site};
 use data::Data;
-use planner::import::{Options, import};
+use facts::running::Program;
+use planner::import::{Options, SiteHost, import};
 
 #[test]
 fn a_master_leads_to_all_hosts_by_their_names() {
@@ -46,26 +47,26 @@ fn credentials_are_listed_without_their_values() {
     assert!(imported(&site, true).text.contains("Marathon has a password"));
 }
 
+/// The inventory if a program on the master has further settings.
+fn with_settings(program: Program, settings: [(&str, &str); 2]) -> String {
+    let (mut site, mut running) = (site(&[]), read(MASTER));
+    let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned()));
+    running.services.get_mut(&program).unwrap().settings.extend(settings);
+    site.hosts[0] = SiteHost::new(running, "master-1").unwrap();
+    imported(&site, false).text
+}
+
 #[test]
 fn dockers_proxy_and_bridge_address_are_kept() {
-    let mut site = site(&[]);
-    let docker = site.hosts[1].running.services.get_mut(&facts::running::Program::Docker).unwrap();
-    docker
-        .settings
-        .extend([("$NO_PROXY".into(), "localhost".into()), ("bip".into(), "172.17.42.1/16".into())]);
-    let text = imported(&site, false).text;
+    let text = with_settings(Program::Docker, [("$NO_PROXY", "localhost"), ("bip", "172.17.42.1/16")]);
     assert!(text.contains(r#"NO_PROXY = "localhost""#) && text.contains("--bip=172.17.42.1/16"), "{text}");
     assert!(!text.contains("cannot express"), "{text}");
 }
 
 #[test]
 fn marathons_public_name_and_loopback_address_are_not_dropped_silently() {
-    let mut site = site(&[]);
-    let marathon = site.hosts[0].running.services.get_mut(&facts::running::Program::Marathon).unwrap();
-    marathon
-        .settings
-        .extend([("hostname".into(), "apps.example".into()), ("http_address".into(), "127.0.0.1".into())]);
-    let text = imported(&site, false).text;
+    let text =
+        with_settings(Program::Marathon, [("hostname", "apps.example"), ("http_address", "127.0.0.1")]);
     for setting in ["hostname", "http_address"] {
         assert!(text.contains(&format!("cannot express marathon's `{setting}`")), "{text}");
     }
@@ -127,7 +128,7 @@ fn the_release_follows_the_version_of_mesos() {
 #[test]
 fn zookeepers_own_peer_ports_are_read() {
     let running = read(&MASTER.replace("initLimit=10", "server.1=zk1:2889:3889"));
-    let zookeeper = &running.services[&facts::running::Program::ZooKeeper];
+    let zookeeper = &running.services[&Program::ZooKeeper];
     assert_eq!(
         ["peer port", "election port"].map(|name| zookeeper.value(name)),
         [Some("2889"), Some("3889")]
