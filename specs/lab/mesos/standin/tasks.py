@@ -262,7 +262,8 @@ class Tasks(dict):
     def register(self, task: Task, pid: int) -> None:
         """Connects from the task's network to the agent, as an executor must before it gets its task."""
         deadline = time.monotonic() + self.flags.seconds("executor_registration_timeout")
-        connect = ("timeout", "1", "bash", "-c", ": </dev/tcp/{}/{}".format(*self.identity.address))
+        agent = os.environ.get("LIBPROCESS_ADVERTISE_IP", self.identity.ip)
+        connect = ("timeout", "1", "bash", "-c", f": </dev/tcp/{agent}/{self.identity.address[1]}")
         while run("nsenter", f"--net=/proc/{pid}/ns/net", *connect).returncode != 0:
             if task.killing or time.monotonic() > deadline:
                 raise Failure("Executor terminated before it registered")
