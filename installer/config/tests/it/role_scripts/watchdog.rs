@@ -22,6 +22,25 @@ fn a_busy_leader_is_not_taken_for_a_missing_one() {
 }
 
 #[test]
+fn a_marathon_without_a_fixed_scheduler_port_has_led_once_it_holds_a_second_port() {
+    let watchdog = Data::built_in().text("templates/marathon-watchdog/watchdog").unwrap();
+    let (functions, _) = watchdog.text().split_once("\nwhile ").unwrap();
+    let marathon = "import socket, sys
+servers = [socket.create_server((\"127.0.0.1\", 0)) for _ in range(int(sys.argv[1]))]
+print(servers[0].getsockname()[1], flush=True)
+sys.stdin.read()";
+    for ports in [1, 2] {
+        let script = format!(
+            "{functions}
+            coproc {{ exec python3 -c '{marathon}' {ports}; }}
+            read_settings() {{ scheduler_port=''; read -r -u $COPROC port; }}
+            has_led $COPROC_PID"
+        );
+        assert_eq!(Place::new().run(&script).0, ports == 2);
+    }
+}
+
+#[test]
 fn lost_tasks_are_dropped_unless_their_application_has_volumes() {
     let text = |path: &str| Data::built_in().text(path).unwrap().text().to_owned();
     let watchdog = text("templates/marathon-watchdog/watchdog");
