@@ -32,7 +32,7 @@ use crate::places;
 use crate::procedure::{Drains, Outage, Procedure, ServiceOnHost, Stop};
 use crate::undo::AGENT_UNIT;
 use crate::unfinished::{Change, Record};
-use crate::view::{Agent, App, Resources, Task, View, task_names};
+use crate::view::{Agent, App, Network, Resources, Task, View, task_names};
 use facts::Question;
 use model::diagnostic::{Explanation, beginning, commas, few, write_duration};
 use model::{HostName, UnitName};
@@ -48,6 +48,9 @@ const SETTLES: Duration = Duration::from_secs(60);
 const REMEDY: &str = "Free up resources on other agents and run the command again, or accept the loss of \
      this agent's tasks with `--no-drain`.";
 
+const DOWNTIME_HELP: &str = "Check the application with `apps list` and run the command again, or accept its \
+     downtime with `--no-drain`.";
+
 /// Whether a drained agent leaves the cluster, which kills all its tasks and gives it a new ID.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Departure {
@@ -61,13 +64,21 @@ pub enum Departure {
     Never,
 }
 
-/// The drain before a restart or a removal. `lists` are the scripts that list the tasks that it would kill.
-pub fn move_tasks(
-    service: &ServiceOnHost<'_>,
-    lists: Vec<String>,
-    departure: Departure,
-) -> Option<Arc<dyn Procedure>> {
-    Some(Arc::new(Move::new(service, lists, departure)?))
+/// A restart or a removal that kills tasks.
+#[derive(Debug)]
+pub struct Disruption {
+    /// The scripts that list those tasks, in the format of [`Tasks::listed_by`](config::desired::Tasks::listed_by).
+    pub lists: Vec<String>,
+    pub departure: Departure,
+    /// Whether the run turns TLS on or off. etcd then restarts first, and an agent cannot start a task with its own
+    /// address until its own turn.
+    pub switches_tls: bool,
+}
+
+/// The drain before a restart or a removal.
+pub fn move_tasks(service: &ServiceOnHost<'_>, disruption: Disruption) -> Option<Arc<dyn Procedure>> {
+    let Disruption { lists, departure, switches_tls } = disruption;
+    Some(Arc::new(Move { switches_tls, ..Move::new(service, lists, departure)? }))
 }
 
 /// The drain before a reboot, which leaves the agent stopped.
@@ -92,6 +103,8 @@ struct Move {
     reboots: bool,
     /// Whether the host is about to be reset, which kills even the last task of an application that cannot move.
     resets: bool,
+    /// See [`Disruption::switches_tls`].
+    switches_tls: bool,
     within: Duration,
     access: Access,
 }
@@ -144,7 +157,7 @@ impl Procedure for Move {
         }
         // Do not wait for applications whose tasks cannot run on other agents. Those tasks restart when this agent is
         // back.
-        load.apps.retain(|app| load.pinned.iter().all(|(id, _)| *id != app.id));
+        load.apps.retain(|app| self.others_can_start(app) && load.pinned.iter().all(|(id, _)| *id != app.id));
         self.leave(hosts, &load)
     }
 
@@ -194,6 +207,7 @@ impl Move {
             departure,
             reboots: false,
             resets: false,
+            switches_tls: false,
             within: cluster.rollout.drain_within.into(),
             access: Access::new(cluster, &desired.host, health),
         })
@@ -278,6 +292,10 @@ impl Move {
         })
     }
 
+    fn others_can_start(&self, app: &App) -> bool {
+        !self.switches_tls || app.network() != Network::Own
+    }
+
     /// Whether `agent` is the agent being drained. It is enough that either the host name or the address matches,
     /// because this run may be changing one of the two.
     fn is(&self, agent: &Agent) -> bool {
@@ -297,7 +315,7 @@ impl Move {
                 write_duration(self.within),
                 few(apps)
             );
-            return Err(because(&why, "Check the application with `apps list`, and run the command again."));
+            return Err(because(&why, DOWNTIME_HELP));
         }
         hosts.report(Event::Waits { what: "tasks to become ready on other agents", reason: &few(apps) });
         Ok(())

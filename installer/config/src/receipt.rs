@@ -145,6 +145,11 @@ pub struct Receipt {
     pub begun_by: Option<RunName>,
 }
 
+/// Whether a role keeps the certificate of a CA at this path.
+pub fn is_authority(path: &HostPath) -> bool {
+    path.as_str().ends_with("/tls/ca.pem")
+}
+
 impl Receipt {
     pub fn new(cluster: &str, host: HostName) -> Self {
         Self {
@@ -181,7 +186,7 @@ impl Receipt {
 
     /// The path of a CA certificate that a run installed on the host.
     pub fn authority(&self) -> Option<&HostPath> {
-        self.files.keys().find(|path| path.as_str().ends_with("/tls/ca.pem"))
+        self.files.keys().find(|path| is_authority(path))
     }
 
     /// Whether the tool has written the file at `path`, or was about to write it when a run was interrupted. This is

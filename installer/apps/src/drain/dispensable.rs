@@ -15,7 +15,7 @@ use transport::Command;
 
 use super::access::{Reply, scaled};
 use super::serving::{Need, Spread};
-use super::{Load, Move, SETTLES, because, resident};
+use super::{DOWNTIME_HELP, Load, Move, SETTLES, because, resident};
 use crate::api::Call;
 use crate::event::Event;
 use crate::hosts::{Hosts, PAUSE};
@@ -32,9 +32,6 @@ const STOPPED: Duration = Duration::from_secs(30);
 /// killed.
 const STOPPED_AT_MOST: &str = "50";
 
-const DOWNTIME_HELP: &str = "Check the application with `apps list` and run the command again, or accept its \
-     downtime with `--no-drain`.";
-
 impl Move {
     /// Waits until the agent can leave the cluster without taking down an application that has several instances. If
     /// necessary, moves some tasks to other agents to get there. Returns the tasks that the agent has at that point.
@@ -49,7 +46,8 @@ impl Move {
             let load = self.survey_with_retries(hosts, doomed)?;
             let is_early = hosts.elapsed() < begun + SETTLES.min(self.within);
             self.ensure_serving(&load, is_early)?;
-            let gathered = load.needing(Need::Split, is_early);
+            let mut gathered = load.needing(Need::Split, is_early);
+            gathered.retain(|app| self.others_can_start(app));
             let mut awaited = resident::awaited(&load);
             awaited.extend(load.needing(Need::Wait, is_early).into_iter().map(|app| app.id.as_str()));
             if gathered.is_empty() && awaited.is_empty() {

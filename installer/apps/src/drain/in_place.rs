@@ -21,10 +21,12 @@ impl Move {
             app.live_tasks().any(is_spared)
                 && (app.has_volumes() || places::obstacle(app, is_spared, agents).is_some())
         };
+        let is_stranded = || owners(&listed.all, apps).any(|app| !self.others_can_start(app));
         match self.departure {
             Departure::Never => true,
             Departure::IfAllCanMove => {
-                apps.iter().any(cannot_move) && !owners(&listed.killed, apps).any(App::has_volumes)
+                (apps.iter().any(cannot_move) || is_stranded())
+                    && !owners(&listed.killed, apps).any(App::has_volumes)
             }
             Departure::Temporary | Departure::Permanent => false,
         }

@@ -163,6 +163,7 @@ fn procedure(tasks: &str, ended: &str) -> Move {
         departure: Departure::Temporary,
         reboots: false,
         resets: false,
+        switches_tls: false,
         within: Duration::from_secs(60),
         access: Access { agent: "a".parse().unwrap(), masters, undo: Undo::new(&SITE.0) },
     }

@@ -3,10 +3,11 @@
 use super::step::stops;
 use super::{Action, AwaitHealthy, Drain, FileChange, HostPlan, Payload, Start, Step, identity};
 use apps::ServiceOnHost;
-use apps::drain::{Departure, RESUME, before_reset};
+use apps::drain::{Departure, Disruption, RESUME, before_reset};
 use apps::volumes::{self, Threat};
 use config::desired::{DesiredHost, ManagedUnit, Tasks};
 use config::inventory;
+use config::receipt::is_authority;
 use config::resolve::Cluster;
 use config::roles::{is_site_role, service_of};
 use config::shell::joined;
@@ -143,9 +144,10 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
         false if is_managed_by_site(unit, facts) => Departure::Never,
         false => Departure::IfAllCanMove,
     };
+    let switches_tls = !is_stopped && switches_tls(desired, facts);
     let procedure = components::of_role(&unit.role)
         .filter(|_| cluster.rollout.drain != inventory::Drain::Never)
-        .and_then(|component| component.move_tasks(place, lists, departure));
+        .and_then(|component| component.move_tasks(place, Disruption { lists, departure, switches_tls }));
     let Some(procedure) = procedure else {
         for Ended { by, listed_by, .. } in &ended {
             let step = steps.iter_mut().find(|step| restarts(step, by) || stops(step, by));
@@ -156,7 +158,9 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
     let reasons = ended
         .iter()
         .map(|ended| format!("{}, which kills tasks: {}", ended.why, listed(facts, ended.listed_by)));
-    let reason = reasons.collect::<Vec<_>>().join("; ");
+    let downtime =
+        "applications on Calico networks can be down, since their tasks cannot move while TLS is switched";
+    let reason = reasons.chain(switches_tls.then(|| downtime.to_owned())).collect::<Vec<_>>().join("; ");
     let ends = |step: &Step| ended.iter().any(|ended| restarts(step, ended.by) || stops(step, ended.by));
     // Until they have moved, the tasks of a departing host need its other services too, such as DNS.
     let departs = |step: &Step| is_stopped && matches!(step.action, Action::Stop(_));
@@ -174,6 +178,12 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
         let wait = AwaitHealthy { unit: unit.name.clone(), managed: Payload::new((*unit).clone()) };
         steps.push(Step::new(Action::AwaitHealthy(wait), "after starting it"));
     }
+}
+
+/// Whether the run turns TLS on or off for a host that the tool has installed.
+fn switches_tls(desired: &DesiredHost, facts: &Facts) -> bool {
+    let has_tls = desired.files.keys().any(is_authority);
+    facts.receipt.as_ref().is_some_and(|receipt| receipt.authority().is_some() != has_tls)
 }
 
 /// Whether the site has managed the service until this run.

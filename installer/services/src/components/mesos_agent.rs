@@ -15,10 +15,9 @@ impl Component for MesosAgent {
     fn move_tasks(
         &self,
         on: &ServiceOnHost<'_>,
-        lists: Vec<String>,
-        departure: drain::Departure,
+        disruption: drain::Disruption,
     ) -> Option<Arc<dyn Procedure>> {
-        drain::move_tasks(on, lists, departure)
+        drain::move_tasks(on, disruption)
     }
 
     fn vacate(&self, on: &ServiceOnHost<'_>) -> Option<Arc<dyn Procedure>> {

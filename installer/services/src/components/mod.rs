@@ -8,7 +8,7 @@ mod mesos_agent;
 
 use std::sync::Arc;
 
-use apps::drain::Departure;
+use apps::drain::Disruption;
 use apps::{Procedure, ServiceOnHost};
 use config::resolve::{Cluster, ClusterHost};
 use config::roles::service_of;
@@ -43,15 +43,7 @@ pub trait Component: Sync {
     }
 
     /// Returns the procedure that moves the service's tasks to other hosts.
-    ///
-    /// `lists` are scripts that list tasks in the format of [`Tasks::listed_by`](config::desired::Tasks::listed_by). If
-    /// none of the scripts lists a task, nothing has to be moved.
-    fn move_tasks(
-        &self,
-        _on: &ServiceOnHost<'_>,
-        _lists: Vec<String>,
-        _departure: Departure,
-    ) -> Option<Arc<dyn Procedure>> {
+    fn move_tasks(&self, _on: &ServiceOnHost<'_>, _disruption: Disruption) -> Option<Arc<dyn Procedure>> {
         None
     }
 

@@ -52,6 +52,20 @@ fn an_application_without_a_task_elsewhere_is_spread_first() {
 }
 
 #[test]
+fn tasks_with_their_own_addresses_do_not_move_while_tls_is_switched() {
+    let done = |departure| {
+        let mut web = gathered()[0].take();
+        web["ipAddress"] = json!({});
+        let mut cluster = Cluster::new(&[agent("a", 1.0), agent("b", 0.0)], &[web]);
+        let drain = Move { switches_tls: true, ..before_docker(departure) };
+        drain.run(&mut cluster, &Drains::default()).unwrap();
+        cluster.done
+    };
+    assert!(done(Departure::IfAllCanMove).is_empty());
+    assert_eq!(done(Departure::Temporary), [LEAVES]);
+}
+
+#[test]
 fn a_task_in_docker_that_is_pinned_or_has_a_volume_is_refused() {
     let refusal = |web: Value| {
         let (mut cluster, drain) = (cluster(&[web], pinned()), before_docker(Departure::Never));
