@@ -85,6 +85,10 @@ impl BackupPlan {
     ) {
         for role in cluster.roles.iter() {
             let Some(backup) = &role.backup else { continue };
+            if is_yet_to_be_added(cluster, role, hosts) {
+                self.manifest.omitted.push(format!("{}, which is not installed yet", role.name));
+                continue;
+            }
             for source in self.sources(cluster, role, backup, hosts, true) {
                 self.add(cluster, role, source, None, writer);
             }
@@ -317,6 +321,21 @@ impl Candidate<'_> {
         let mut leaders = self.facts.iter().flat_map(|facts| facts::leaders(&self.desired.units, facts));
         leaders.any(|unit| unit.role == role.name)
     }
+}
+
+/// Whether a takeover would add the role to the site's cluster. Unlike an erased host, the site's runs other services.
+fn is_yet_to_be_added(cluster: &Cluster, role: &Role, hosts: &[Candidate<'_>]) -> bool {
+    let lacks_it = |candidate: &&Candidate<'_>| {
+        let Ok(facts) = candidate.facts else { return false };
+        let (own, others): (Vec<_>, Vec<_>) =
+            candidate.desired.units.iter().partition(|unit| unit.role == role.name);
+        facts.receipt.is_none()
+            && !own.is_empty()
+            && own.iter().all(|unit| facts.units.get(&unit.name).is_none_or(|now| now.load == "not-found"))
+            && others.iter().any(|unit| unit.quorum && facts.is_running(&unit.name))
+    };
+    let lacking = hosts.iter().filter(lacks_it).count();
+    lacking > 0 && lacking == cluster.with_role(role.name.as_str()).count()
 }
 
 /// A role's `save` or `load` script, as rendered for a host. The script is empty if the role has no such script and

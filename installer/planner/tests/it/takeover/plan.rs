@@ -7,6 +7,8 @@ use super::{Edits, HOSTS, MASTER, answer, edited, imported, read, site};
 use data::Data;
 use facts::running::Program;
 use facts::{Facts, UnitFacts};
+use planner::archive::Writer;
+use planner::backup::{self, Candidate, Source};
 use planner::checks::{self, Command, Input, Subject, Surroundings};
 use planner::overview::Overview;
 use planner::takeover::differences;
@@ -186,4 +188,18 @@ fn a_risky_change_is_refused_if_marathon_does_not_list_its_applications() {
     };
     let found = planned(&[NOBODY], move_port, |input| problems(input, "takeover"));
     assert!(found.starts_with("Failed: Marathon does not list its applications"), "{found}");
+}
+
+#[test]
+fn a_backup_omits_an_etcd_that_the_takeover_adds_but_not_an_erased_one() {
+    let omits_etcd = |input: &Input<'_>| {
+        let Subject { host, desired, facts, .. } = input.hosts[0];
+        let master = Candidate { host, desired, facts: Ok(facts), answers: &[] };
+        let writer = Writer::for_stream(facts.clock).unwrap();
+        let plan = backup::plan(input.cluster, &[master], Source::Services, &writer);
+        plan.manifest.omitted.iter().any(|part| part.starts_with("etcd, "))
+    };
+    assert!(planned(&[], |facts| facts.units.retain(|unit, _| unit.as_str() != "etcd.service"), omits_etcd));
+    assert!(!planned(&[], |facts| facts.units.clear(), omits_etcd));
+    assert!(!planned(&[], |_| {}, omits_etcd));
 }
