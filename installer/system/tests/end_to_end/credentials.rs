@@ -26,6 +26,7 @@ fn callers_without_credentials_are_refused() {
     refused.assert_check("credentials", "agent-1", &["without a credential"]);
     lab.set("vars", "mesos_authentication", "accepted");
     let mut said = format!("{:?}", lab.apply().exit(0));
+    assert!(lab.status_text().contains("admit agents and frameworks without credentials"));
     lab.unset("vars", "mesos_authentication");
     said += &format!("{:?}", lab.apply().exit(0));
     assert_eq!(lab.tasks(), tasks, "the tasks went on");

@@ -274,6 +274,12 @@ impl Lab {
         Run::of(self.command(command, arguments))
     }
 
+    /// What `status` prints for people.
+    pub(crate) fn status_text(&self) -> String {
+        self.reset_ssh_limits();
+        text(&Command::new(TOOL).args(["status", self.file().as_str()]).output().unwrap().stdout)
+    }
+
     /// Runs `apps VERB` for applications.
     pub(crate) fn apps(&self, verb: &str, apps: &[&str]) -> Run {
         self.reset_ssh_limits();

@@ -161,6 +161,8 @@ fn a_package_a_unit_and_a_receipt_lost(lab: &Lab) {
     let services = status.host("agent-2")["services"].as_array().unwrap();
     let agent = services.iter().find(|service| service["name"] == "mesos-slave.service").unwrap();
     assert_eq!(agent["healthy"], false, "{status}");
+    let text = lab.status_text();
+    assert!(text.contains("`apply` would: enable mesos-slave.service"), "{text}");
 
     let run = lab.apply().exit(0);
     assert_eq!(run.totals(), [2, 1, 0, 0, 0], "{run}");

@@ -214,4 +214,8 @@ fn without_a_leader_nothing_is_answered(lab: &Lab) {
         let (status, said) = ask(lab, "agent-1", "/v2/leader", "");
         so([0, 503].contains(&status), (status, said))
     });
+    eventually("the report that no master leads", LIMIT, || {
+        let text = lab.status_text();
+        so(text.contains("no host is the leader for mesos-master"), text)
+    });
 }
