@@ -45,6 +45,13 @@ pub fn warnings(app: &AppDefinition, cluster: &Cluster) -> Vec<String> {
              check, or use the role `{ADDRESS_HOOK}` with the Mesos of release 0.28"
         ));
     }
+    let needs_isolator = json["ipAddress"].is_object() && !json["container"]["docker"].is_object();
+    if needs_isolator && !cluster.has("net-modules") {
+        warnings.push(format!(
+            "{id} has `ipAddress`, but will use its agent's address, without any network policy; add \"mesos\" to \
+             the inventory's `containerizers`"
+        ));
+    }
     if app.has_volume() && marathon_role(cluster).is_none() {
         warnings.push(format!(
             "{id} has a persistent volume, which Marathon can reserve only if `mesos_role` is set in \
@@ -95,4 +102,23 @@ pub fn networks(app: &Value) -> impl Iterator<Item = &str> {
 
 fn items(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_command_with_its_own_address_needs_the_network_module() {
+        let mut definitions = crate::Definitions::default();
+        definitions.add(serde_json::json!({"id": "/a", "cmd": "true", "ipAddress": {}})).unwrap();
+        for (containerizer, count) in [("docker", 1), ("mesos", 0)] {
+            let inventory = format!(
+                "cluster = {{ name = 'a', release = 'lab', containerizers = ['{containerizer}'] }}
+                hosts = [{{ name = 'a', address = '10.0.0.1', roles = ['master', 'agent'] }}]"
+            );
+            let (cluster, _) = testkit::fixtures::resolve(&inventory, &data::Data::built_in());
+            assert_eq!(warnings(&definitions.apps[0], &cluster).len(), count, "{containerizer}");
+        }
+    }
 }
