@@ -184,6 +184,11 @@ impl Receipt {
         }
     }
 
+    /// Whether any run has completed on the host. An unconfirmed receipt has the roles and members of the last one.
+    pub fn has_completed_run(&self) -> bool {
+        !self.unconfirmed || self.members.is_some()
+    }
+
     /// The path of a CA certificate that a run installed on the host.
     pub fn authority(&self) -> Option<&HostPath> {
         self.files.keys().find(|path| is_authority(path))

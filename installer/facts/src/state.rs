@@ -168,7 +168,7 @@ impl Facts {
 
     /// Whether no run has installed the unit, or an interrupted one may have yet to take it over.
     pub fn awaits_takeover(&self, unit: &UnitName) -> bool {
-        let mut interrupted = self.receipt.iter().filter(|receipt| receipt.unconfirmed);
+        let mut interrupted = self.receipt.iter().filter(|receipt| !receipt.has_completed_run());
         !self.is_ours(unit) || interrupted.any(|receipt| receipt.found_units.contains(unit))
     }
 

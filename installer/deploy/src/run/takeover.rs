@@ -16,7 +16,8 @@ use planner::takeover::site_files;
 fn is_foreign(program: Program, facts: &Facts) -> bool {
     facts.receipt.as_ref().is_none_or(|receipt| {
         receipt.roles.iter().all(|role| role.as_str() != program.role())
-            || receipt.unconfirmed && receipt.found_units.iter().any(|unit| unit.as_str() == program.unit())
+            || !receipt.has_completed_run()
+                && receipt.found_units.iter().any(|unit| unit.as_str() == program.unit())
     })
 }
 

@@ -130,10 +130,13 @@ fn an_agent_has_not_lost_the_other_role_with_its_unit() {
 #[test]
 fn a_resumed_takeover_still_drains_in_place() {
     let (bench, desired) = cluster(OURS);
-    if let Some(receipt) = &mut bench.hosts.host("a1").receipt {
+    for mut host in bench.hosts.all() {
+        let receipt = host.receipt.as_mut().unwrap();
         receipt.unconfirmed = true;
         receipt.found_units = receipt.units.iter().cloned().collect();
     }
+    // On a2, the takeover is complete, and a later run was interrupted.
+    bench.hosts.host("a1").receipt.as_mut().unwrap().members = None;
     apply(&bench, &desired).unwrap();
     assert!(bench.hosts.host("a1").done[0].starts_with("ensure that applications"));
     assert!(bench.hosts.host("a2").done[0].starts_with("move the tasks"));

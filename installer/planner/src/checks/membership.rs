@@ -160,8 +160,7 @@ fn all_replaced(input: &Input<'_>, role: &Role) -> Option<Problem> {
     let cluster = input.cluster;
     let is_client = |subject: &&Subject<'_>| {
         let receipts = subject.facts.receipt.iter().filter(|receipt| receipt.cluster == cluster.name);
-        // An unconfirmed receipt has the roles and members of the last completed run, if there was one.
-        let completed = receipts.filter(|receipt| !receipt.unconfirmed || receipt.members.is_some());
+        let completed = receipts.filter(|receipt| receipt.has_completed_run());
         completed
             .flat_map(|receipt| &receipt.roles)
             .filter_map(|name| cluster.roles.get(name.as_str()))

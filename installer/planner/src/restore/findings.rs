@@ -69,7 +69,7 @@ impl<'a> Restoration<'a> {
         let mut receipts = facts.values().filter_map(|facts| facts.receipt.as_ref());
         // The cluster counts as installed if any host shows that a run has completed there. A recorded list of ensemble
         // members is proof of that too, because only a completed run records the list.
-        let is_installed = receipts.any(|receipt| !receipt.unconfirmed || receipt.members.is_some());
+        let is_installed = receipts.any(|receipt| receipt.has_completed_run());
         let is_other =
             fingerprints(self.cluster, facts.values().copied()).is_disjoint(&self.manifest.fingerprints);
         (is_installed && is_other).then(|| {
