@@ -271,12 +271,17 @@ pub(super) fn offers(cluster: &Cluster, host: &ClusterHost, diagnostics: &mut Di
 /// Directories that are cleaned at boot or periodically, or that are not backed by a disk.
 const VOLATILE_DIRECTORIES: [&str; 6] = ["/tmp", "/var/tmp", "/run", "/var/run", "/dev", "/proc"];
 
-const ALLOWS_TMP: &str = "mesos_agent_allow_tmp_work_dir";
+const ALLOWS_TMP: &str = "mesos_allow_tmp_work_dir";
 
 impl ClusterHost {
-    /// The work directory of the host's agent, if it is in a directory for temporary files, as Mesos' default is.
-    pub fn tmp_work_dir(&self) -> Option<&str> {
-        let path = self.vars.get("mesos_agent_work_dir").filter(|_| self.has("mesos-agent"))?.as_str()?;
+    /// The work directory of the host's `mesos-agent` or `mesos-master`, if it is in a directory for temporary files.
+    pub fn tmp_work_dir(&self, role: &str) -> Option<&str> {
+        let variable = match role {
+            "mesos-agent" => "mesos_agent_work_dir",
+            "mesos-master" => "mesos_master_work_dir",
+            _ => return None,
+        };
+        let path = self.vars.get(variable).filter(|_| self.has(role))?.as_str()?;
         (path.starts_with("/tmp/") || path.starts_with("/var/tmp/")).then_some(path)
     }
 }
@@ -292,7 +297,7 @@ pub(super) fn directories(cluster: &Cluster, host: &ClusterHost, diagnostics: &m
         let is_in = |path: &HostPath, of: &str| {
             path.as_str().strip_prefix(of).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
         };
-        let can_be_allowed = host.tmp_work_dir() == Some(path.as_str());
+        let can_be_allowed = host.tmp_work_dir(role.name.as_str()) == Some(path.as_str());
         let is_allowed = can_be_allowed && host.vars.get(ALLOWS_TMP) == Some(&Json::Bool(true));
         let is_volatile = VOLATILE_DIRECTORIES.iter().any(|of| is_in(&path, of));
         if let Some(value) = written.filter(|_| is_volatile && !is_allowed) {
@@ -302,8 +307,7 @@ pub(super) fn directories(cluster: &Cluster, host: &ClusterHost, diagnostics: &m
             );
             let mut help = "use a persistent directory, for example under /var/lib".to_owned();
             if can_be_allowed {
-                help =
-                    format!("{help}; to keep the directory of an existing agent, set `{ALLOWS_TMP} = true`");
+                help = format!("{help}; to keep an existing directory, set `{ALLOWS_TMP} = true`");
             }
             diagnostics.push(Diagnostic::new(&value.place, message).help(help));
         }

@@ -102,8 +102,9 @@ fn read(running: &mut Running, program: Program, body: &str) -> Option<State> {
     let flags = state.flags.iter().filter_map(|(name, value)| Some((name.as_str(), value.as_str()?)));
     let port = state.pid.rsplit(':').next().unwrap_or_default();
     let announced = [("hostname", state.hostname.as_str()), ("ip", host_of(&state.pid)), ("port", port)];
-    service.effective =
-        bounded(flags.chain(announced).map(|(name, value)| (name.to_owned(), value.to_owned())));
+    service
+        .effective
+        .extend(bounded(flags.chain(announced).map(|(name, value)| (name.to_owned(), value.to_owned()))));
     Some(state)
 }
 

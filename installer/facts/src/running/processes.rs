@@ -16,6 +16,9 @@ const LONGEST: usize = 2 << 20;
 /// The settings that a program resolves against its working directory.
 const DIRECTORIES: [&str; 5] = ["ETCD_DATA_DIR", "dataDir", "dataLogDir", "log_dir", "work_dir"];
 
+/// The limit that Mesos' packages set. A lower one is systemd's default, and not worth keeping.
+const OPEN_FILES: u32 = 8192;
+
 /// The items of the host or of a process, by kind.
 #[derive(Default)]
 struct Items<'a>(BTreeMap<&'a str, String>);
@@ -100,6 +103,7 @@ fn add_process(running: &mut Running, process: &Items<'_>, inherited: &Settings)
         let directory = format!("{}.etcd", service.value("ETCD_NAME").unwrap_or("default"));
         service.settings.entry("ETCD_DATA_DIR".to_owned()).or_insert(directory);
     }
+    add_inherited(&mut service, program, process);
     make_absolute(&mut service.settings, process.text("directory"));
 
     let (_, port) = mesos::endpoint(&service, 5050);
@@ -108,6 +112,21 @@ fn add_process(running: &mut Running, process: &Items<'_>, inherited: &Settings)
     running.services.insert(program, service);
     if program == Program::Docker {
         add_containers(running, process);
+    }
+}
+
+/// Adds the settings that a program takes from its process.
+fn add_inherited(service: &mut Service, program: Program, process: &Items<'_>) {
+    let (user, open_files) = (process.text("user"), process.text("open-files").parse::<u32>().unwrap_or(0));
+    match program {
+        // By default, tasks run as Marathon's own user. The tool's Marathon runs as root.
+        Program::Marathon if !["", "root"].contains(&user) => {
+            service.settings.entry("mesos_user".to_owned()).or_insert_with(|| format!("{user:.32}"));
+        }
+        Program::MesosMaster | Program::MesosAgent if open_files >= OPEN_FILES => {
+            service.effective.insert("$ULIMIT".to_owned(), format!("-n {open_files}"));
+        }
+        _ => {}
     }
 }
 

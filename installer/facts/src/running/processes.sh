@@ -55,6 +55,8 @@ for file in $(grep -lszE "$programs" /proc/[0-9]*/cmdline); do
     item arguments <"$file"
     item environment <"/proc/$pid/environ"
     readlink "/proc/$pid/cwd" | item directory
+    stat -c %U "/proc/$pid" | item user
+    awk '/^Max open files/ { print $4 }' "/proc/$pid/limits" | item open-files
     case "${words[*]} " in
     *' org.apache.zookeeper.server.'*) zookeeper "$pid" "${words[${#words[@]} - 1]}" ;;
     *'mesos-master '*) connections "$pid" ;;

@@ -400,10 +400,10 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     },
     BuiltIn {
         name: "work-dir",
-        about: "no agent has its work directory below `/tmp` or `/var/tmp`",
-        looks_at: "`mesos_agent_work_dir`",
+        about: "no agent or master has its work directory below `/tmp` or `/var/tmp`",
+        looks_at: "`mesos_agent_work_dir` and `mesos_master_work_dir`",
         why: "the system deletes old files there, such as checkpoints and the data in volumes",
-        remedy: "choose a persistent directory when the agent has no volumes",
+        remedy: "move to a persistent directory, as the check describes",
         level: Level::Warned,
         commands: &[Apply],
         judge: Judge::Facts(work_dir::temporary),

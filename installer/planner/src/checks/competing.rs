@@ -8,7 +8,7 @@ use crate::takeover::{Competitor, competitors};
 use model::diagnostic::commas;
 
 const HELP: &str = "Add the lines that keep these values to the inventory: `plan` lists them, and `init --import` \
-     writes them. You can change them after the first run.";
+     writes them. You can change them after the first run. Skipping this check leaves the file in effect.";
 
 /// The problems of either the flag files or the other files.
 pub(super) fn problems(subject: &Subject<'_>, of_flags: bool) -> Vec<Problem> {

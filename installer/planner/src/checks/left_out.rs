@@ -57,7 +57,8 @@ pub(super) fn needed_services(input: &Input<'_>) -> Vec<Problem> {
                 }
             };
             let seen = format!("{} needs {role}, which does not respond on {absent}", unit.name);
-            Some(subject.exclude(seen, format!("Add `@{role}` to `--limit`.")))
+            let help = format!("Add `@{role}` to `--limit`. The run then applies all roles of those hosts.");
+            Some(subject.exclude(seen, help))
         })
     };
     let stopped = input.hosts.iter().filter_map(|subject| stopped_optional_need(input, subject));

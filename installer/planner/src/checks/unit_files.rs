@@ -32,7 +32,7 @@ fn problem(subject: &Subject<'_>, unit: &ManagedUnit, path: &str) -> Option<Prob
     if at(&subject.desired.files, &format!("/etc/systemd/system/{file}")).is_some() {
         return None;
     }
-    if suffix.is_empty() {
+    if suffix.is_empty() && !(package.provided && sets_command(subject, unit)) {
         return Some(subject.problem(
             if is_new && !package.provided { Level::Excluded } else { Level::Warned },
             format!("{path} overrides the packaged {name}, so the service may ignore the inventory"),
@@ -49,6 +49,13 @@ fn problem(subject: &Subject<'_>, unit: &ManagedUnit, path: &str) -> Option<Prob
             "Remove the file if it is left over from an earlier installation.",
         )
     })
+}
+
+/// Whether one of the tool's drop-ins has the unit's command line, which then applies to any unit file.
+fn sets_command(subject: &Subject<'_>, unit: &ManagedUnit) -> bool {
+    let directory = format!("/etc/systemd/system/{}.d/", unit.name);
+    let mut drop_ins = subject.desired.files.iter().filter(|(path, _)| path.as_str().starts_with(&directory));
+    drop_ins.any(|(_, file)| file.content.contains("\nExecStart="))
 }
 
 /// The package of a unit's program. A role without one may manage a unit that the site has installed.

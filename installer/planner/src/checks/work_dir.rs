@@ -1,17 +1,31 @@
-//! Warns about agents whose work directory the system may clean.
+//! Warns about agents and masters whose work directory the system may clean.
 
 use super::{Input, Problem, Subject};
 
-const HELP: &str = "When the agent has no volumes, change `mesos_agent_work_dir`: `apply` then drains the agent, and \
-     gives it a new ID.";
+/// Each role, what its directory holds, and how to move it.
+const ROLES: [(&str, &str, &str); 2] = [
+    (
+        "mesos-agent",
+        "the agent's ID and volumes are",
+        "When the agent has no volumes, change `mesos_agent_work_dir`: `apply` then drains the agent, and gives it a \
+         new ID.",
+    ),
+    (
+        "mesos-master",
+        "the master's registry is",
+        "After the first run, stop the master, move the directory, and apply the new `mesos_master_work_dir`.",
+    ),
+];
 
 pub(super) fn temporary(input: &Input<'_>) -> Vec<Problem> {
-    input.hosts.iter().filter_map(of_host).collect()
+    input.hosts.iter().flat_map(of_host).collect()
 }
 
-fn of_host(subject: &Subject<'_>) -> Option<Problem> {
-    let directory = subject.host.tmp_work_dir()?;
-    let seen =
-        format!("the agent's ID and volumes are in {directory}, which is cleaned periodically or at boot");
-    Some(subject.warn(seen, HELP))
+fn of_host(subject: &Subject<'_>) -> impl Iterator<Item = Problem> {
+    ROLES.into_iter().filter_map(|(role, content, help)| {
+        let directory = subject.host.tmp_work_dir(role)?;
+        Some(
+            subject.warn(format!("{content} in {directory}, which is cleaned periodically or at boot"), help),
+        )
+    })
 }

@@ -17,7 +17,9 @@ const NEXT_STEPS_OF_TAKEOVER: &str = r#"# [access]
 # With secrets, Marathon gets its own principal: remove any `marathon_options.mesos_authentication_*` then.
 # firewall = "nftables"  # close the cluster's ports to strangers
 # from = []  # the operators' networks, which may reach the web interfaces: ["10.0.0.0/8"]
-# For the names of tasks, add the roles "state-copy" and "mesos-dns" to the masters, and "task-dns" to the agents."#;
+# With volumes, set `mesos_master_flags.max_slave_ping_timeouts = 24`, so that they outlast a reboot: docs/volumes.md
+# For the names of tasks, add the roles "state-copy" and "mesos-dns" to the masters, and "task-dns" and
+# "task-address-hook" to the agents. Set `mesos_dns_refresh` and `mesos_dns_ttl` to "1s" in `[vars]`: docs/names.md"#;
 
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Options<'a> {
@@ -131,7 +133,10 @@ impl Draft<'_> {
         let Options { calico_only, user, port, .. } = self.options;
         let mut text = vec![
             format!("[cluster]\nname = {}\nrelease = {}", quoted(self.name), quoted(&self.release)),
-            Line::list("containerizers", &self.containerizers).to_string(),
+            format!(
+                "{}  # those with Calico; plain commands always run",
+                Line::list("containerizers", &self.containerizers)
+            ),
             "\n[packages]\nrepo = \"dist\"  # the output directory of `build --inventory`".to_owned(),
         ];
         if !self.provided.is_empty() {

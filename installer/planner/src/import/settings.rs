@@ -34,7 +34,7 @@ pub(super) fn kept(
         (!is_tuning && !["cluster", "containerizers"].contains(&line.key.as_str())).then_some(line)
     };
     let mut lines = Vec::from_iter(Difference::all(desired, &found.running).iter().filter_map(line));
-    lines.extend(temporary_work_dir(found, host).map(|_| Line::new("mesos_agent_allow_tmp_work_dir", true)));
+    lines.extend(temporary_work_dirs(found, host).map(|_| Line::new("mesos_allow_tmp_work_dir", true)));
     lines
 }
 
@@ -53,9 +53,14 @@ pub(super) fn of_site(found: &SiteHost, host: &ClusterHost, roles: &Catalogue) -
     OF_SITE.into_iter().filter_map(line).chain(wrapper).collect()
 }
 
-fn temporary_work_dir<'a>(found: &'a SiteHost, host: &ClusterHost) -> Option<&'a str> {
-    let directory = found.value(Program::MesosAgent, "work_dir").filter(|_| host.has("mesos-agent"))?;
-    ["/tmp/", "/var/tmp/"].iter().any(|base| directory.starts_with(base)).then_some(directory)
+fn temporary_work_dirs<'a>(
+    found: &'a SiteHost,
+    host: &ClusterHost,
+) -> impl Iterator<Item = (Program, &'a str)> {
+    [Program::MesosMaster, Program::MesosAgent].into_iter().filter_map(|program| {
+        let directory = found.value(program, "work_dir").filter(|_| host.has(program.role()))?;
+        ["/tmp/", "/var/tmp/"].iter().any(|base| directory.starts_with(base)).then_some((program, directory))
+    })
 }
 
 /// What the operator must know about a host, given its state in the finished inventory.
@@ -73,10 +78,8 @@ pub(super) fn warnings(found: &SiteHost, host: &ClusterHost, desired: &DesiredHo
         }
         value => format!("the inventory cannot express {program}'s `{setting}`, which is `{value:.200}`"),
     });
-    let temporary = temporary_work_dir(found, host).map(|directory| {
-        format!(
-            "the agent keeps its work directory {directory}, where the system may delete its ID and volumes"
-        )
+    let temporary = temporary_work_dirs(found, host).map(|(program, directory)| {
+        format!("{program} keeps its work directory {directory}, where the system may delete its data")
     });
     let other_units = found.running.services.iter().filter_map(|(program, service)| {
         let unit = service.unit.as_ref().filter(|unit| unit.as_str() != program.unit())?;

@@ -3,6 +3,10 @@
 /// The directives that give a service its arguments and environment, or have no effect on it.
 const COMPARED: [&str; 5] = ["Description", "Documentation", "Environment", "EnvironmentFile", "ExecStart"];
 
+/// The beginnings of the directives that the tool's units have in some form too.
+const USUAL: [&str; 5] =
+    ["After=network", "Restart=", "RestartSec=", "WantedBy=multi-user.target", "Wants=network"];
+
 /// The assignments of a file, in order.
 #[derive(Debug, Default)]
 pub(super) struct Directives(Vec<(String, String)>);
@@ -33,7 +37,12 @@ impl Directives {
     /// The other directives that `ours` does not have. Arguments and credentials are omitted, as they may be secret.
     pub(super) fn missing_from(&self, ours: &Self) -> Vec<String> {
         let is_ours = |name: &str, value: &str| {
-            ours.values(name).any(|own| own == value || own.split_whitespace().any(|word| word == value))
+            let is_usual = !value.contains(' ')
+                && USUAL.iter().any(|usual| format!("{name}={value}").starts_with(usual));
+            is_usual
+                || ours
+                    .values(name)
+                    .any(|own| own == value || own.split_whitespace().any(|word| word == value))
         };
         let shown = |(name, value): &(String, String)| match value.split_once([' ', '\t', ':']) {
             Some((first, _)) if name.starts_with("Exec") || name.contains("Credential") => {
@@ -66,7 +75,7 @@ mod tests {
 
     #[test]
     fn comments_and_continued_lines_are_no_directives() {
-        let text = "[Service]\n#ExecStart=/bin/a\nExecStop = /bin/b \\\n -p=hunter2\nEnvironment=\"A=b C=d\" E=f\nNice=5\nAfter=a";
+        let text = "[Service]\n#ExecStart=/bin/a\nExecStop = /bin/b \\\n -p=hunter2\nEnvironment=\"A=b C=d\" E=f\nNice=5\nAfter=a\nRestart=always";
         let file = Directives::parse(text.as_bytes());
         assert!(!file.has("ExecStart"));
         assert_eq!(Vec::from_iter(file.variables()), ["A", "E"]);

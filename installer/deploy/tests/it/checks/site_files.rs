@@ -18,7 +18,7 @@ const KEPT: &str = r#"
 vars.docker_options = ["--label=site=a"]
 vars.mesos_agent_resources.ports = "[30000-32000]"
 vars.mesos_agent_work_dir = "/tmp/mesos"
-vars.mesos_agent_allow_tmp_work_dir = true
+vars.mesos_allow_tmp_work_dir = true
 "#;
 
 const AGENT: &str = "--hostname=a1 --ip=10.0.0.11 --port=5051 --containerizers=docker,mesos --work_dir=/tmp/mesos \
@@ -153,6 +153,15 @@ fn a_file_that_is_not_reproduced_excludes_only_a_new_host() {
     let running = site.running.clone();
     site.begin();
     site.running = running;
+    assert_eq!(site.findings("unit-files"), "");
+}
+
+#[test]
+fn the_unit_of_the_sites_docker_stays_without_a_warning() {
+    let mut site = Site::new(KEPT, "");
+    site.bench = Bench::with(&(INVENTORY.replace("repo =", "provided = ['docker'], repo =") + KEPT));
+    site.host.environment.foreign_unit_files.push("/etc/systemd/system/docker.service".to_owned());
+    site.take_over();
     assert_eq!(site.findings("unit-files"), "");
 }
 

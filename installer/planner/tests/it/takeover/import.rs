@@ -73,6 +73,22 @@ fn marathons_public_name_and_loopback_address_are_not_dropped_silently() {
 }
 
 #[test]
+fn the_user_of_tasks_a_limit_from_the_unit_and_a_registry_in_tmp_are_kept() {
+    let edits = [
+        (r#""marathon.service"],"#, r#""marathon.service"], ["user", "apps"],"#),
+        (r#""mesos-master.service"],"#, r#""mesos-master.service"], ["open-files", "16384"],"#),
+        (r"ULIMIT=-n 8192\u0000", ""),
+        ("/var/lib/mesos", "/tmp/mesos"),
+    ];
+    let text = imported(&site(&edits), false).text;
+    for line in
+        [r#"mesos_user = "apps""#, "mesos_open_files = 16384", r#"mesos_master_work_dir = "/tmp/mesos""#]
+    {
+        assert!(text.contains(&format!("{line}\n")), "{line}: {text}");
+    }
+}
+
+#[test]
 fn text_stays_text_and_invalid_settings_become_warnings() {
     let edits = [
         ("SITE_", r#"a\" # \\ é"#),
