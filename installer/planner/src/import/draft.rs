@@ -19,7 +19,7 @@ const NEXT_STEPS_OF_TAKEOVER: &str = r#"# [access]
 # from = []  # the operators' networks, which may reach the web interfaces: ["10.0.0.0/8"]
 # With volumes, set `mesos_master_flags.max_slave_ping_timeouts = 24`, so that they outlast a reboot: docs/volumes.md
 # For the names of tasks, add the roles "state-copy" and "mesos-dns" to the masters, and "task-dns" and
-# "task-address-hook" to the agents. Set `mesos_dns_refresh` and `mesos_dns_ttl` to "1s" in `[vars]`: docs/names.md"#;
+# "task-address-hook" to the agents. Set `mesos_dns_refresh` and `mesos_dns_ttl` to "1s": docs/names.md"#;
 
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Options<'a> {

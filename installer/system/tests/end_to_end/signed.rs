@@ -162,7 +162,7 @@ fn only_what_is_signed_is_installed_by_the_tool_and_by_dnf() {
 
     // One byte of another package differs, with an adapted entry in the metadata, as by an attacker.
     let set = dist.join("lab/debian12").join(std::env::consts::ARCH);
-    let rpm = set.join("net-modules-0.2.0-2.standin.debian12.x86_64.rpm");
+    let rpm = set.join("net-modules-0.2.0-3.standin.debian12.x86_64.rpm");
     flip(&rpm, fs_err::read(&rpm).unwrap().len() - 100);
     let (status, said) = install("net-modules");
     assert_ne!(status, 0, "{said}");

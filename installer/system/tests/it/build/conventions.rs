@@ -22,7 +22,7 @@ fn source_rpms_are_rebuilt_by_plain_rpmbuild() {
     let (home, set) = (Tool::new(), lab());
     let rebuild =
         |name: &str| at_home(&home.directory, &format!("rpmbuild --rebuild {set}/SRPMS/{name}.src.rpm"));
-    let (marathon, mesos) = ("marathon-1.1.7-2.standin.debian12", "mesos-0.28.2-2.standin.debian12");
+    let (marathon, mesos) = ("marathon-1.1.7-3.standin.debian12", "mesos-0.28.2-3.standin.debian12");
     rebuild(marathon).ended(0);
     let missing = rebuild(mesos);
     assert_ne!(missing.status, 0);
@@ -40,7 +40,7 @@ fn source_rpms_are_rebuilt_by_plain_rpmbuild() {
         assert_eq!(query(&home.directory.join("rpmbuild/RPMS/noarch").join(&file)), query(&set.join(&file)));
     }
     let modules =
-        rpm(&["-qp", "--requires"], &set.join("SRPMS/net-modules-0.2.0-2.standin.debian12.src.rpm"));
+        rpm(&["-qp", "--requires"], &set.join("SRPMS/net-modules-0.2.0-3.standin.debian12.src.rpm"));
     assert!(modules.contains("g++\n") && modules.contains("mesos-devel = 0.28.2\n"), "{modules}");
 }
 
