@@ -133,6 +133,7 @@ fn a_resumed_takeover_still_drains_in_place() {
     for mut host in bench.hosts.all() {
         let receipt = host.receipt.as_mut().unwrap();
         receipt.unconfirmed = true;
+        receipt.members = Some(model::Digest::of(""));
         receipt.found_units = receipt.units.iter().cloned().collect();
     }
     // On a2, the takeover is complete, and a later run was interrupted.
