@@ -17,13 +17,17 @@ const RELEASED: &[(&str, &str)] = &[
     ("emergencies.md#a-lost-volume", "apps recover"),
     ("emergencies.md#erased-masters", "calico-mesos-install restore"),
     ("emergencies.md#on-new-hosts", "--accept-new-host-keys"),
+    ("existing-clusters.md", "init --import"),
     ("from-ansible.md", "inventory.md#from-an-ansible-inventory"),
     ("inventory.md", "# From an Ansible inventory"),
     ("limits.md", "hosts in an inventory"),
     ("maintenance.md#persistent-volumes", "wipe"),
     ("maintenance.md#when-a-run-stops", "--timeout"),
     ("members.md#restoring-a-backup", "emergencies.md#erased-masters"),
+    ("names.md", "mesos_dns_refresh"),
+    ("network.md#your-own-firewall", "cali"),
     ("policy.md", "[netgroups."),
+    ("routing.md", "calico_bgp_as"),
     ("routing.md#changing-the-pool", "`ip_pool`"),
     ("routing.md#routers-and-route-reflectors", "calico_bgp_peers"),
     ("security.md", "tls.md#enabling-tls-for-a-running-cluster"),
@@ -33,11 +37,14 @@ const RELEASED: &[(&str, &str)] = &[
     ("tls.md", "# Enabling TLS for a running cluster"),
     ("tls.md", "# If the CA's key is lost"),
     ("tls.md", "# Replacing the CA"),
+    ("using-the-cluster.md#applications", "COMMAND"),
     ("vagrant.md", "vagrant up"),
+    ("volumes.md", "max_slave_ping_timeouts"),
     ("volumes.md#a-lost-volume", "apps recover"),
     ("volumes.md#changes", "--abandon-volumes"),
     ("volumes.md#owners", "mesos_user"),
     ("volumes.md#retire-a-host", "roles = []"),
+    ("volumes.md#wait-for-the-data", "apps recover"),
 ];
 
 /// The entries of troubleshooting.md that releases link to: first for errors, then for the checks of `verify`.
@@ -52,7 +59,7 @@ const RELEASED_ENTRIES: &str = "
     mounts network-module-active no-drift packets-forwarded policy-reach policy-rules reachable running-version services-healthy
     strangers-refused task-addresses task-reach task-runs tasks-known tasks-removed tls-authority tls-expiry
     unfinished-restore unfinished-run volumes-in-use zookeeper-leader
-    dns-missing firewall pool-space";
+    dns-missing firewall pool-space state-published task-path";
 
 /// Pages of Mesos' own manual, which comments cite.
 const OF_MESOS: [&str; 2] = ["monitoring.md", "operational-guide.md"];
