@@ -77,6 +77,11 @@ impl Site {
         self
     }
 
+    fn with_fact(self, name: &str, value: &str) -> Self {
+        self.bench.hosts.host("m").values.insert(name.parse().unwrap(), value.to_owned());
+        self
+    }
+
     fn fail_probes(&self, ports: &[u16], error: &str) {
         let failure = Answer::Failed { status: 1, said: error.to_owned() };
         for mut host in self.bench.hosts.all() {
@@ -200,8 +205,7 @@ fn a_limited_run_does_not_cut_off_a_peer() {
 #[test]
 fn a_new_firewall_must_admit_agents_and_nodes_of_others() {
     let site = Site::new("", DELETED).edited(FIREWALL, DELETED).reporting("none").with(LISTED);
-    let fact = "mesos_master_left_agents".parse().unwrap();
-    site.bench.hosts.host("m").values.insert(fact, "x (10.0.0.12)".to_owned());
+    let site = site.with_fact("mesos_master_left_agents", "x (10.0.0.12)");
     site.fail_probes(&[], "");
     site.assert_refuses("x still runs");
 
@@ -251,6 +255,18 @@ fn masters_do_not_begin_to_require_credentials_from_an_agent_of_the_site() {
     site.fail_probes(&[], "");
     let Err(RunError::Checks(failed)) = site.apply() else { panic!("not refused") };
     assert!(failed[0].seen.contains("the masters would require a credential"), "{failed:?}");
+    assert!(failed[0].seen.starts_with("m still runs"), "{failed:?}");
+
+    let also_a_node =
+        Site::new("", DELETED).edited(keys, DELETED).with_fact("mesos_master_left_agents", "a2 (10.0.0.12)");
+    assert!(matches!(also_a_node.with(BGP).apply(), Err(RunError::Checks(_))));
+}
+
+#[test]
+fn a_node_that_only_a_fact_reports_is_protected_and_never_deleted() {
+    let site = Site::new("", DELETED).edited(FIREWALL, DELETED).reporting("none");
+    site.with_fact("etcd_left_records", "a2 (10.0.0.12)").with(BGP).assert_refuses("a2 still runs");
+    Site::without_a2("").with_fact("etcd_left_records", "other (10.0.0.99)").assert_deletes(&[DELETION]);
 }
 
 #[test]
@@ -276,7 +292,13 @@ fn leaked_endpoints_are_listed_as_deletions() {
 
 #[test]
 fn nodes_that_no_inventory_declared_stay_and_cost_no_query() {
-    for records in ["none", "m (10.0.0.1) endpoints=0 blocks=0", "other (10.0.0.99) undeclared"] {
+    for records in [
+        "none",
+        "m (10.0.0.1) endpoints=0 blocks=0",
+        "other (10.0.0.99) undeclared",
+        "a/../b (10.0.0.99)",
+        "--force (10.0.0.99)",
+    ] {
         let mut site = Site::new("", DELETED).reporting(records);
         site.assert_deletes(&[]);
         site.bench.skip.insert("left-hosts");

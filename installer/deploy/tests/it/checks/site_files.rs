@@ -11,8 +11,9 @@ use facts::running::{Program, Running, Service, assignments, settings};
 use facts::{Facts, FactsQuery, InstalledPackage, UnitFacts};
 use planner::checks::Command;
 use planner::ensemble::Peers;
-use planner::plan::{self, HostPlan};
+use planner::plan::{self, Action, HostPlan};
 use planner::rollout::{PlannedHost, teardown};
+use planner::takeover::site_files;
 
 const KEPT: &str = r#"
 vars.docker_options = ["--label=site=a"]
@@ -157,6 +158,41 @@ fn a_file_that_is_not_reproduced_excludes_only_a_new_host() {
 }
 
 #[test]
+fn a_flag_file_that_the_agent_has_not_read_is_not_set_aside() {
+    let mut site = Site::new(KEPT, "");
+    site.host.files.insert("/etc/mesos-slave/gc_delay".parse().unwrap(), file("1days"));
+    assert!(actions(&site.plan(), "set aside /etc/mesos-slave/gc_delay").is_empty());
+}
+
+#[test]
+fn the_sites_agent_unit_is_set_aside_only_with_its_environment() {
+    const UNIT: &str = "/etc/systemd/system/mesos-slave.service";
+    for (vars, count) in [("", 0), ("vars.mesos_agent_environment.GLOG_v = 1", 1)] {
+        let mut site = Site::new(&format!("{KEPT}{vars}"), "");
+        site.running.services.extend([service(Program::MesosAgent, AGENT, "GLOG_v=1")]);
+        site.host.files.insert(UNIT.parse().unwrap(), file("Environment=GLOG_v=1\nExecStart=/opt/agent"));
+        assert_eq!(actions(&site.plan(), &format!("set aside {UNIT}")).len(), count, "{vars}");
+    }
+}
+
+#[test]
+fn a_reset_restarts_docker_with_its_socket_and_waits_for_the_agent_without_a_master() {
+    let mut site = Site::new(KEPT, "");
+    site.take_over();
+    let reset = site.reset();
+    assert_eq!(actions(&reset, "restart"), ["restart docker.service", "restart mesos-slave.service"]);
+    let all = || reset.steps.iter().map(|step| &step.action);
+    assert!(all().any(|action| matches!(action, Action::Restart(restart) if restart.with_socket)));
+    let Some(Action::AwaitHealthy(wait)) = all().find(|it| matches!(it, Action::AwaitHealthy(_))) else {
+        panic!("the reset does not wait")
+    };
+    let agent = wait.managed.get();
+    assert!(
+        agent.rejoined.is_none() && agent.health.iter().all(|it| it.probe == config::desired::Probe::Tcp)
+    );
+}
+
+#[test]
 fn the_unit_of_the_sites_docker_stays_without_a_warning() {
     let mut site = Site::new(KEPT, "");
     site.bench = Bench::with(&(INVENTORY.replace("repo =", "provided = ['docker'], repo =") + KEPT));
@@ -174,6 +210,8 @@ fn marathons_environment_file_is_compared_by_value() {
         host.files.insert("/etc/sysconfig/marathon".parse().unwrap(), file(text));
         bench.facts("m1").files = host.facts(&FactsQuery::default()).files;
         Arc::make_mut(&mut bench.facts("m1").running).services.extend([service(Program::Marathon, "", text)]);
+        let facts = bench.facts("m1").clone();
+        assert!(site_files(&bench.desired[0], &facts).contains(&"/etc/sysconfig/marathon".parse().unwrap()));
         bench.fact("m1", "marathon_foreign_settings", "MARATHON_ENV_VARS_PREFIX");
         assert_eq!(bench.findings().contains("exclude unit-files"), is_excluded, "{}", bench.findings());
     }
@@ -197,6 +235,10 @@ fn an_agent_keeps_its_id_unless_a_value_changes() {
         assert_eq!(plan::threat(&plan, &site.bench.desired[1]), None, "{flags}");
         site.take_over();
         assert_eq!(actions(&site.reset(), NEW_ID).len(), usize::from(is_renewed), "{flags}");
+    }
+    for (flags, is_renewed) in [("", true), ("--resources=ports:[31000-32000]", false)] {
+        let with_default_ports = Site::new(&KEPT.replace("vars.mesos_agent_resources", "#"), flags);
+        assert_eq!(actions(&with_default_ports.plan(), NEW_ID).len(), usize::from(is_renewed), "{flags}");
     }
     let moved = Site::new("", "");
     assert_eq!(plan::threat(&moved.plan(), &moved.bench.desired[1]), Some(Threat::Left));

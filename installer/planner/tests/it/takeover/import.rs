@@ -70,6 +70,8 @@ fn marathons_public_name_and_loopback_address_are_not_dropped_silently() {
     for setting in ["hostname", "http_address"] {
         assert!(text.contains(&format!("cannot express marathon's `{setting}`")), "{text}");
     }
+    let text = with_settings(Program::Marathon, [("hostname", "10.0.0.1"), ("http_address", "0.0.0.0")]);
+    assert!(!text.contains("cannot express"), "{text}");
 }
 
 #[test]
