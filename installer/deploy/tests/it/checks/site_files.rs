@@ -240,6 +240,8 @@ fn an_agent_keeps_its_id_unless_a_value_changes() {
         let with_default_ports = Site::new(&KEPT.replace("vars.mesos_agent_resources", "#"), flags);
         assert_eq!(actions(&with_default_ports.plan(), NEW_ID).len(), usize::from(is_renewed), "{flags}");
     }
+    let cpus = format!("{KEPT}vars.mesos_agent_resources.cpus = 2");
+    assert!(actions(&Site::new(&cpus, "--resources=ports:[30000-32000];cpus:2.0").plan(), NEW_ID).is_empty());
     let moved = Site::new("", "");
     assert_eq!(plan::threat(&moved.plan(), &moved.bench.desired[1]), Some(Threat::Left));
 }

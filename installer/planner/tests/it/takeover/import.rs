@@ -156,6 +156,6 @@ fn zookeepers_own_peer_ports_are_read() {
 #[test]
 fn the_network_isolator_is_left_to_its_role() {
     let text =
-        imported(&site(&[("cgroups/mem", "cgroups/mem,com_mesosphere_mesos_NetworkIsolator")]), false).text;
-    assert!(text.contains("cgroups/mem") && !text.contains("NetworkIsolator"), "{text}");
+        imported(&site(&[("posix/mem", "posix/mem,com_mesosphere_mesos_NetworkIsolator")]), false).text;
+    assert!(text.contains("posix/mem") && !text.contains("NetworkIsolator"), "{text}");
 }
