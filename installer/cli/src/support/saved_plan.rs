@@ -182,7 +182,7 @@ mod tests {
     fn plans_of_earlier_releases_are_compared_and_later_ones_refused() {
         let (mut inventory, _) = planned();
         "lab".clone_into(&mut inventory.name);
-        let [first, second, third, fourth, fifth, sixth, seventh] = [
+        let [first, second, third, fourth, fifth, sixth, seventh, eighth] = [
             &include_bytes!("../../tests/stored/3458756/saved-plan.json")[..],
             include_bytes!("../../tests/stored/d61056f/saved-plan.json"),
             include_bytes!("../../tests/stored/0.2.0/saved-plan.json"),
@@ -190,12 +190,17 @@ mod tests {
             include_bytes!("../../tests/stored/0.4.0/saved-plan.json"),
             include_bytes!("../../tests/stored/0.5.0/saved-plan.json"),
             include_bytes!("../../tests/stored/0.6.0/saved-plan.json"),
+            include_bytes!("../../tests/stored/0.7.0/saved-plan.json"),
         ]
         .map(|text| parse("plan.json".into(), text).unwrap());
         assert_eq!(third.hosts[0].steps.len(), 3);
-        for (saved, steps) in
-            [(fourth, [3, 1, 0]), (fifth, [3, 1, 0]), (sixth, [3, 4, 3]), (seventh, [3, 4, 3])]
-        {
+        for (saved, steps) in [
+            (fourth, [3, 1, 0]),
+            (fifth, [3, 1, 0]),
+            (sixth, [3, 4, 3]),
+            (seventh, [3, 4, 3]),
+            (eighth, [3, 4, 3]),
+        ] {
             assert_eq!(saved.hosts.iter().map(|host| host.steps.len()).collect::<Vec<_>>(), steps);
         }
         for (saved, other) in [(&first, &second), (&second, &first)] {
