@@ -343,3 +343,31 @@ fn a_node_without_a_record_is_restarted() {
         ["a2: restart calico.service"]
     );
 }
+
+#[test]
+fn an_etcd_member_outside_the_run_may_have_the_only_connection() {
+    let mut site = Site::of(
+        "cluster = { name = 'demo', release = 'lab', containerizers = ['mesos'] }
+        hosts = [
+            { name = 'm', address = '10.0.0.1', roles = ['zookeeper', 'etcd', 'mesos-master'] },
+            { name = 'a1', address = '10.0.0.11', roles = ['agent'] },
+            { name = 'e{2..3}', address = '10.0.0.{2..3}', roles = ['etcd'] },
+        ]",
+    )
+    .reporting(RECORDS);
+    site.desired.retain(|host| !host.host.as_str().starts_with('e'));
+    site.assert_keeps("the connections of e2, e3 are unknown");
+}
+
+#[test]
+fn tls_is_not_switched_without_an_agent_that_runs() {
+    let mut site = Site::new("", DELETED);
+    site.desired.retain(|host| host.host.as_str() == "m");
+    let file = site.desired[0].files.values().next().unwrap().clone();
+    site.desired[0].files.insert("/etc/etcd/tls/ca.pem".parse().unwrap(), file);
+    site.fail_probes(&[], "");
+    let Err(RunError::Checks(failed)) = site.apply() else { panic!("not refused") };
+    assert_eq!(failed[0].seen, "a1 still runs (its agent responds on port 5051), but etcd would require TLS");
+    site.fail_probes(&[22, 5051], "No route to host");
+    site.assert_deletes(&[]);
+}

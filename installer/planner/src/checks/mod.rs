@@ -281,7 +281,7 @@ impl Input<'_> {
         Self { cluster: self.cluster, hosts: hosts.copied().collect(), missing: self.missing.clone() }
     }
 
-    fn subject(&self, name: &HostName) -> Option<&Subject<'_>> {
+    pub(crate) fn subject(&self, name: &HostName) -> Option<&Subject<'_>> {
         self.hosts.iter().find(|subject| subject.host.name == *name)
     }
 

@@ -8,7 +8,7 @@ use super::{AGENT, ETCD, LeftHost, MASTER, NODE};
 use crate::checks::{Input, Subject, at};
 use crate::plan::{Action, Step};
 use config::desired::firewall::{ADDRESSES_FILE, Addresses, RULES_FILE, client_networks};
-use config::resolve::{Cluster, FilteredPort};
+use config::resolve::{Cluster, ClusterHost, FilteredPort};
 use config::tls::Revocation;
 use model::HostName;
 
@@ -112,7 +112,7 @@ impl<'a> AccessChanges<'a> {
                     let name = host.map_or_else(|| address.to_string(), |host| host.name.to_string());
                     dropped.insert(
                         address,
-                        LeftHost { name, address: Some(address), is_agent, is_node, holds: None },
+                        LeftHost { name, address: Some(address), is_agent, is_node, ..LeftHost::default() },
                     );
                 }
             }
@@ -120,10 +120,24 @@ impl<'a> AccessChanges<'a> {
         dropped.into_values().collect()
     }
 
+    /// The inventory's nodes outside the run, if they would keep a protocol that etcd stops serving.
+    pub(super) fn nodes_missing_tls_switch(&self, input: &Input<'_>) -> Vec<LeftHost> {
+        if self.members.iter().all(|member| tls_switch(input.cluster, member).is_none()) {
+            return Vec::new();
+        }
+        let absent = input.cluster.with_role(NODE).filter(|host| input.subject(&host.name).is_none());
+        let host = |host: &ClusterHost| LeftHost {
+            name: host.name.to_string(),
+            address: Some(host.address),
+            misses_tls_switch: true,
+            ..LeftHost::default()
+        };
+        absent.map(host).collect()
+    }
+
     pub(super) fn loss(&self, cluster: &Cluster, host: &LeftHost) -> Option<Loss> {
-        let needs_etcd = host.is_node && !host.address_has(cluster, NODE);
-        let of_etcd = self.members.iter().filter(|_| needs_etcd).find_map(|member| {
-            let cause = etcd_loss(cluster, member, &host.name)?.to_owned();
+        let of_etcd = self.members.iter().find_map(|member| {
+            let cause = etcd_loss(cluster, member, host)?.to_owned();
             Some(Loss { on: member.host.name.clone(), cause })
         });
         let of_master = self.authenticating.filter(|_| host.is_agent).map(|master| Loss {
@@ -203,24 +217,40 @@ fn running_services(cluster: &Cluster, subject: &Subject<'_>) -> Vec<&'static st
     ["zookeeper", ETCD, MASTER, NODE].into_iter().filter(|role| host.has(role)).filter(runs).collect()
 }
 
-/// How the plan of an etcd member locks out the node `name`.
-fn etcd_loss(cluster: &Cluster, member: &Subject<'_>, name: &str) -> Option<&'static str> {
-    let files = &member.facts.files;
-    let list = at(files, ETCD_REVOCATIONS).filter(|_| writes(member, ETCD_REVOCATIONS));
+/// How the plan of a running etcd member changes its protocol.
+fn tls_switch(cluster: &Cluster, member: &Subject<'_>) -> Option<&'static str> {
+    let has_tls = at(&member.facts.files, ETCD_CA).is_some();
+    let switches = has_tls != planned_text(member, ETCD_CA).is_some() && writes(member, ETCD_CA);
+    (switches && running_services(cluster, member).contains(&ETCD)).then_some(if has_tls {
+        "etcd would stop using TLS"
+    } else {
+        "etcd would require TLS"
+    })
+}
+
+/// How the plan of an etcd member locks out the host.
+fn etcd_loss(cluster: &Cluster, member: &Subject<'_>, host: &LeftHost) -> Option<&'static str> {
+    if host.address_has(cluster, NODE) {
+        return tls_switch(cluster, member).filter(|_| host.misses_tls_switch);
+    }
+    // The certificate counts for a mere agent too, since etcd may have failed to list its node.
+    let name = host.name.as_str();
+    let list = at(&member.facts.files, ETCD_REVOCATIONS).filter(|_| writes(member, ETCD_REVOCATIONS));
     let revocation = list.and_then(|file| Revocation::since(file.content.as_deref()?, cluster));
     if revocation.is_some_and(|it| it.removed.contains(&name)) {
         return Some("its certificate would be revoked");
     }
-    let has_tls = at(files, ETCD_CA).is_some();
-    let runs = running_services(cluster, member).contains(&ETCD);
-    if runs && writes(member, ETCD_CA) && has_tls != planned_text(member, ETCD_CA).is_some() {
-        return Some(if has_tls { "etcd would stop using TLS" } else { "etcd would require TLS" });
+    if !host.is_node {
+        return None;
+    }
+    if let Some(cause) = tls_switch(cluster, member) {
+        return Some(cause);
     }
     let wanted = steps(member).find_map(|step| match &step.action {
         Action::Set(set) if set.setting.as_str() == USERS => Some(set.to.as_str()),
         _ => None,
     })?;
-    let is_denied = match reports::setting(member.facts, USERS)? {
+    let is_denied = match reports::setting(member.facts, USERS)?.split(' ').next()? {
         "off" => wanted != "off" && wanted.split(' ').all(|user| user != name),
         _ => reports::unwanted_users(member.facts, wanted).contains(&name),
     };

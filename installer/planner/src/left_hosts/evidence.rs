@@ -63,14 +63,14 @@ pub(super) struct Evidence<'a> {
 
 impl<'a> Evidence<'a> {
     pub(super) fn new(input: &'a Input<'a>, answers: &'a Answers) -> Self {
-        let members = input.missing.iter().filter(|host| host.roles.iter().any(|role| role.as_str() == ETCD));
+        let members = input.cluster.with_role(ETCD).filter(|host| input.subject(&host.name).is_none());
         let mut evidence = Self {
             input,
             answers,
             agents: None,
             bgp_peers: BTreeMap::new(),
             etcd_clients: BTreeMap::new(),
-            silent: members.map(|host| &host.host).collect(),
+            silent: members.map(|host| &host.name).collect(),
         };
         evidence.agents = input.hosts.iter().find_map(|subject| {
             let body = evidence.answer(subject, &agents_question(subject)?)?.body().ok()?;
@@ -139,9 +139,9 @@ impl<'a> Evidence<'a> {
         self.agents.iter().flatten().find(|agent| agent.hostname == host.name || is_at(agent))
     }
 
-    /// The ports on which the host may run an agent that the inventory does not have.
+    /// The ports on which the host may run an agent that the run does not manage.
     fn agent_ports(&self, host: &LeftHost) -> BTreeSet<u16> {
-        if host.address_has(self.input.cluster, AGENT) {
+        if host.address_has(self.input.cluster, AGENT) && !host.misses_tls_switch {
             return BTreeSet::new();
         }
         let mut ports = self.input.cluster.agent_ports();
