@@ -91,3 +91,21 @@ fn users_follow_the_inventory_except_those_of_a_retiring_agent_and_of_the_site()
     assert!(records.contains_key("user:a2") && records["user:site"].contains("/site/*"), "{records:?}");
     assert!(records.values().all(|record| !record.contains("/old/")), "{records:?}");
 }
+
+#[test]
+#[ignore = "needs root and etcd"]
+fn former_users_are_listed_while_authentication_is_off_and_the_sites_v3_users_stay() {
+    let mut host = member(&format!("{INVENTORY}etcd_clients = ['old:/old/*']{TLS}"));
+    host.write("etcd/users.write").unwrap();
+    let ctl = "etcdctl --endpoints https://10.0.0.1:2379 --cacert /etc/etcd/tls/ca.pem \
+               --cert /etc/etcd/tls/cert.pem --key /etc/etcd/tls/key.pem";
+    host.sh(&format!(
+        "for user in old monitor; do {ctl} user add $user --no-password; done &&
+            {ctl} auth disable && curl -fsS -X DELETE {ETCD}/v2/auth/enable"
+    ));
+
+    host.configure(&format!("{INVENTORY}{TLS}"), |_| ());
+    assert_eq!(host.read("etcd/users.write").unwrap(), "off old?");
+    host.write("etcd/users.write").unwrap();
+    assert_eq!(host.sh(&format!("{ctl} user list")), "m1\nmonitor\nroot");
+}
