@@ -14,6 +14,9 @@ type Topic = &'static str;
 /// Returns the topic under which an action is grouped in the output, or `None` if the action always gets its own line.
 fn topic(action: &Action) -> Option<Topic> {
     use Action as A;
+    if !action.deletes().is_empty() {
+        return None;
+    }
     match action {
         A::ImportKey(_) | A::RemoveKey(_) | A::Upload(_) | A::Publish(_) | A::Packages(_) | A::Hold(_) => {
             Some("packages")
@@ -52,6 +55,8 @@ pub(super) struct Steps {
     is_verbose: bool,
     groups: BTreeMap<HostName, BTreeMap<Topic, Group>>,
     running: BTreeMap<(HostName, usize), Topic>,
+    /// What running steps delete. Only the first plan of a run is printed, and a later one may delete more.
+    deleting: BTreeMap<(HostName, usize), String>,
 }
 
 /// The progress of the steps on one host that share an output line because they have the same topic, such as packages.
@@ -83,6 +88,10 @@ impl Steps {
                 None
             }
             Event::StepStarted { host, index, step } => {
+                if !step.action.deletes().is_empty() {
+                    let deletions = Vec::from_iter(step.action.deletes().iter().map(ToString::to_string));
+                    self.deleting.insert((host.clone(), *index), format!(": {}", deletions.join("; ")));
+                }
                 let topic = topic(&step.action)?;
                 self.groups.get_mut(host)?.get_mut(topic)?.begun.get_or_insert_with(Instant::now);
                 self.running.insert((host.clone(), *index), topic);
@@ -95,9 +104,13 @@ impl Steps {
                 Some(Finished { text: format!("{host}: {step}"), took: None })
             }
             Event::StepFinished { host, index, step, duration, error: None, .. } => {
-                match self.running.remove(&(host.clone(), *index)) {
+                let key = (host.clone(), *index);
+                let deleted = self.deleting.remove(&key).unwrap_or_default();
+                match self.running.remove(&key) {
                     Some(topic) => self.finish_one(host, topic),
-                    None => Some(Finished { text: format!("{host}: {step}"), took: Some(*duration) }),
+                    None => {
+                        Some(Finished { text: format!("{host}: {step}{deleted}"), took: Some(*duration) })
+                    }
                 }
             }
             _ => None,
@@ -131,10 +144,16 @@ fn groups(plan: &HostPlan) -> BTreeMap<Topic, Group> {
 mod tests {
     use super::*;
 
-    /// Returns the output lines of a run that fails at step `failing`.
+    fn step(action: &str) -> serde_json::Value {
+        serde_json::json!({ "action": action, "unit": "a.service", "reason": "" })
+    }
+
     fn lines(verbosity: u8, failing: Option<usize>) -> Vec<String> {
-        let step = |action| serde_json::json!({ "action": action, "unit": "a.service", "reason": "" });
-        let steps = ["reload-systemd", "drain", "start", "await-healthy"].map(step);
+        lines_of(&["reload-systemd", "drain", "start", "await-healthy"].map(step), verbosity, failing)
+    }
+
+    /// Returns the output lines of a run that fails at step `failing`.
+    fn lines_of(steps: &[serde_json::Value], verbosity: u8, failing: Option<usize>) -> Vec<String> {
         let plan: HostPlan =
             serde_json::from_value(serde_json::json!({ "host": "h", "steps": steps })).unwrap();
         let mut events = vec![Event::Plan { plan: plan.clone() }];
@@ -152,6 +171,18 @@ mod tests {
         let mut steps = Steps::new(verbosity);
         let finished = events.iter().filter_map(|event| steps.follow(event));
         finished.map(|it| it.text + it.took.map_or(" failed", |_| "")).collect()
+    }
+
+    #[test]
+    fn a_deletion_gets_its_own_line() {
+        let set = serde_json::json!({
+            "action": "set", "unit": "a.service", "setting": "users", "to": "a", "reason": "",
+            "deletes": [{ "kind": "user", "name": "b", "holds": [] }],
+        });
+        assert_eq!(
+            lines_of(&[step("start"), set], 0, None),
+            ["h: step 0", "h: step 1: delete the etcd user b"]
+        );
     }
 
     #[test]
