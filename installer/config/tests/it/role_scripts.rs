@@ -109,6 +109,7 @@ impl Place {
             .replace("/etc/mesos-master", self.path("etc").to_str().unwrap())
             .replace("/etc/mesos-slave", self.path("etc").to_str().unwrap())
             .replace("-o zookeeper -g zookeeper", "-o nobody -g nogroup")
+            .replace("zookeeper:zookeeper", "nobody:nogroup")
             .replace("-u zookeeper", "-u nobody");
         let path = format!("{}:{}", self.path("bin").display(), std::env::var("PATH").unwrap());
         let output = Command::new("/bin/bash").args(["-c", &script]).env("PATH", path).output().unwrap();
@@ -429,6 +430,18 @@ fn root_makes_no_directory_through_a_link_of_zookeepers_user() {
         "zookeeper_data_dir = \"/var/lib/zk/log/data\"\nzookeeper_log_dir = \"/var/lib/zk/log\"",
     ));
     assert_eq!([owner("zk"), owner("zk/log"), owner("zk/log/data")], [0, 65534, 65534]);
+
+    // A site's server ran as root, and has written no snapshot yet.
+    place.make("site/version-2");
+    place.make("site/other");
+    fs_err::write(place.path("site/version-2/log.1"), "").unwrap();
+    let of_site = script("zookeeper_data_dir = \"/var/lib/site\"");
+    place.says(&of_site);
+    assert_eq!([owner("site/version-2/log.1"), owner("site/other")], [65534, 0]);
+    assert!(place.path("zookeeper/no-snapshot-yet").exists());
+    fs_err::write(place.path("site/version-2/snapshot.1"), "").unwrap();
+    place.says(&of_site);
+    assert!(!place.path("zookeeper/no-snapshot-yet").exists());
 
     // A mounted file system belongs to root.
     let inside = script("zookeeper_log_dir = \"/var/lib/zookeeper/log\"");

@@ -9,6 +9,7 @@ use crate::plan::{Action, Step};
 use config::resolve::{Cluster, ClusterHost, ListedMember};
 use config::roles::{PathRef, Role, Where};
 use facts::finding::Level;
+use facts::running::{Program, Running};
 use facts::{Answer, Facts, Question};
 use model::diagnostic::{Spanned, commas, few};
 use model::{HostName, UnitName};
@@ -154,8 +155,20 @@ fn client_probe(cluster: &Cluster, host: &ClusterHost, ensemble: &Role) -> Optio
     Some(Question::Connect { address: host.address.to_string(), port })
 }
 
-/// Reports an ensemble whose members are all new, although hosts already use it: installed hosts of the run, or
-/// running ones outside it.
+/// Whether a program that the site has started keeps its data in such an ensemble.
+fn is_used_by_site(running: &Running, ensemble: &Role) -> bool {
+    let has = |program: Program, setting: &str| {
+        running.services.get(&program).and_then(|it| it.value(setting)).is_some_and(|it| !it.is_empty())
+    };
+    match ensemble.name.as_str() {
+        "zookeeper" => has(Program::MesosMaster, "zk") || has(Program::Marathon, "zk"),
+        "etcd" => running.services.contains_key(&Program::CalicoNode),
+        _ => false,
+    }
+}
+
+/// Reports an ensemble whose members are all new, although hosts already use it: hosts of the run that the tool or the
+/// site has installed, or running ones outside it.
 fn all_replaced(input: &Input<'_>, role: &Role) -> Option<Problem> {
     let cluster = input.cluster;
     let is_client = |subject: &&Subject<'_>| {
@@ -165,6 +178,7 @@ fn all_replaced(input: &Input<'_>, role: &Role) -> Option<Problem> {
             .flat_map(|receipt| &receipt.roles)
             .filter_map(|name| cluster.roles.get(name.as_str()))
             .any(|client| needs(client, role))
+            || is_used_by_site(&subject.facts.running, role)
     };
     let installed = input.hosts.iter().filter(is_client).map(|subject| &subject.host.name);
     let members = input.asked().filter(|(subject, _)| subject.host.has(role.name.as_str()));

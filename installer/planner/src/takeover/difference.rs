@@ -109,6 +109,10 @@ fn is_derived(program: Program, setting: &str, running: &str, planned: &str) -> 
         // A proxy on the host may be what protects Marathon.
         "http_address" => !running.starts_with("127.") && running != "localhost",
         "docker" => running == DOCKER_WRAPPER,
+        // Docker's networks would stay behind in another kind of store, or below another path.
+        "cluster-store" => {
+            running.is_empty() || running.strip_prefix("etcd://").is_some_and(|it| !it.contains('/'))
+        }
         "ETCD_LISTEN_CLIENT_URLS" | "ETCD_LISTEN_PEER_URLS" => {
             running.is_empty() || running.split(',').any(|url| port(url) == port(planned))
         }
@@ -130,7 +134,7 @@ fn wiring(program: Program) -> &'static str {
             "$ETCD_* $LIBPROCESS_ADVERTISE_IP $LIBPROCESS_IP $MESOS_NATIVE_* advertise_ip ip_discovery_command"
         }
         Program::Marathon => "$LIBPROCESS_ADVERTISE_IP $LIBPROCESS_IP $MESOS_NATIVE_* hostname",
-        Program::Docker => "$CALICO_* $ETCD_* $OTHER_ETCD_MEMBERS cluster-advertise cluster-store",
+        Program::Docker => "$CALICO_* $ETCD_* $OTHER_ETCD_MEMBERS cluster-advertise",
         Program::CalicoNode | Program::CalicoLibnetwork => "$ETCD_* $FELIX_ETCD* $IP",
     }
 }

@@ -64,6 +64,16 @@ fn dockers_proxy_and_bridge_address_are_kept() {
 }
 
 #[test]
+fn another_cluster_store_is_not_dropped_silently() {
+    for (store, is_lost) in
+        [("zk://10.0.0.1:2181", true), ("etcd://10.0.0.1:2379/site", true), ("etcd://10.0.0.1:2379", false)]
+    {
+        let text = with_settings(Program::Docker, [("cluster-store", store), ("label", "a=b")]);
+        assert_eq!(text.contains("cannot express docker's `cluster-store`"), is_lost, "{text}");
+    }
+}
+
+#[test]
 fn marathons_public_name_and_loopback_address_are_not_dropped_silently() {
     let text =
         with_settings(Program::Marathon, [("hostname", "apps.example"), ("http_address", "127.0.0.1")]);

@@ -108,6 +108,21 @@ fn a_change_that_stops_an_application_is_refused() {
 }
 
 #[test]
+fn running_services_are_not_sent_to_an_empty_ensemble() {
+    let without_ensembles = |facts: &mut Facts| {
+        for program in [Program::ZooKeeper, Program::Etcd] {
+            Arc::make_mut(&mut facts.running).services.remove(&program);
+            facts.units.remove(program.unit());
+            facts.values.insert(format!("{}_member", program.role()).parse().unwrap(), "empty".to_owned());
+        }
+    };
+    let found = planned(&[], without_ensembles, |input| problems(input, "membership"));
+    for role in ["zookeeper", "etcd"] {
+        assert!(found.contains(&format!("Failed: all {role} members are new")), "{found}");
+    }
+}
+
+#[test]
 fn an_agent_is_not_sent_to_another_znode() {
     let edits = [("[vars]", "[vars]\nmesos_zk_path = \"/other\"")];
     let found = planned(&edits, |_| {}, |input| problems(input, "takeover"));
