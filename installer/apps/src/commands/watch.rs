@@ -17,7 +17,6 @@ pub(super) struct Watch {
     pub(super) instances: u64,
     /// Whether Marathon has yet to be asked for some of these instances.
     pub(super) has_pending_replicas: bool,
-    has_added_replicas: bool,
     /// The tasks of the complete app, and when they were first seen.
     complete_since: Option<(BTreeSet<String>, Duration)>,
 }
@@ -34,7 +33,6 @@ impl Watch {
     pub(super) fn add_replica(&mut self, before: &App, response: &Value) {
         *self = Self {
             has_pending_replicas: before.instances + 1 < self.instances,
-            has_added_replicas: true,
             ..Self::new(before, response, self.instances)
         };
     }
@@ -58,13 +56,8 @@ impl Watch {
     /// Whether all instances run the new definition. It is not enough that the deployment is gone: it may have been
     /// cancelled, or replaced by a scaling, which waits only for the tasks that it adds.
     pub(super) fn is_complete(&self, app: &App) -> bool {
-        let was_scaled = self.has_added_replicas || self.is_changed_again(app);
-        let is_healthy = match was_scaled {
-            true => app.unready() == 0,
-            false => app.live_tasks().all(|task| task.is_healthy() != Some(false)),
-        };
         AppState::from(app).is_done()
-            && is_healthy
+            && app.unready() == 0
             && !self.has_pending_replicas
             && app.outdated_tasks().next().is_none()
     }

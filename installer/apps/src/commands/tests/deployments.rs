@@ -170,6 +170,13 @@ fn a_launch_fails_if_another_change_takes_its_place() {
 }
 
 #[test]
+fn scaling_down_does_not_make_a_version_pass_that_was_never_healthy() {
+    let mut model = Model::default();
+    assert_eq!(model.launch(&app("bad", 2, 1.0), PLAIN).kind, AppOutcome::Waiting);
+    assert_eq!(model.launch(&app("bad", 1, 1.0), FORCE).kind, AppOutcome::Waiting);
+}
+
+#[test]
 fn a_launch_outlasts_an_election_until_its_timeout() {
     for (command, seconds, kind, text) in [
         ("new", 15, AppOutcome::Running, "2 of 2"),
