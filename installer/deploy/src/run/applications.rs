@@ -72,19 +72,15 @@ impl Run<'_> {
         Ok([self.unfinished(), self.unreachable_agents()?, findings].concat())
     }
 
-    /// Reports the applications on agents that neither the run nor the masters can reach.
+    /// Reports the applications on those agents of the run that the masters cannot reach.
     fn unreachable_agents(&mut self) -> Result<Vec<Finding>, RunError> {
-        let away =
-            self.hosts.iter().filter(|host| host.connection.is_err() && host.resolved.runs("mesos-agent"));
-        let away = BTreeSet::from_iter(away.map(|host| host.resolved.agent_name.clone()));
-        if away.is_empty() {
-            return Ok(Vec::new());
-        }
+        let agents = self.hosts.iter().filter(|host| host.resolved.runs("mesos-agent"));
+        let agents = BTreeSet::from_iter(agents.map(|host| host.resolved.agent_name.clone()));
         let Some(mut view) = self.view()? else { return Ok(Vec::new()) };
         let cluster = self.options.cluster;
         let masters = Vec::from_iter(cluster.running("mesos-master").map(|host| host.name.clone()));
         view.probe_agents(&mut self.connections(Vec::new(), &mut |_| {}), &masters, |agent| {
-            away.contains(agent)
+            agents.contains(agent)
         });
         Ok(health::unreachable_agents(cluster, &view))
     }

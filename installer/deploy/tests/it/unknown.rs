@@ -89,3 +89,30 @@ fn a_host_that_is_lost_after_its_facts_were_read_is_unreachable_for_status() {
         assert_eq!(Vec::from_iter(lost.map(|host| host.name().as_str())), ["a"]);
     });
 }
+
+#[test]
+fn an_agent_that_only_the_masters_cannot_reach_is_reported() {
+    let (bench, desired) = Bench::installed(
+        "cluster = { name = 'demo', release = 'lab', containerizers = ['mesos'] }
+        hosts = [
+            { name = 'm', address = '10.0.0.1', roles = ['master'] },
+            { name = 'a', address = '10.0.0.11', roles = ['agent'] },
+        ]",
+    );
+    let responses = [
+        (
+            "/v2/apps?embed=apps.tasks&embed=apps.lastTaskFailure",
+            r#"{"apps": [{"id": "/web", "instances": 1, "tasks": [{"id": "web.1", "host": "a"}]}]}"#,
+        ),
+        ("/state", r#"{"elected_time": 1, "slaves": [{"hostname": "a", "pid": "slave(1)@10.0.0.11:5051"}]}"#),
+    ];
+    bench.hosts.host("m").lines.extend(responses.map(|(path, body)| (path.to_owned(), body.to_owned())));
+    let is_reported = || {
+        let findings = bench.inspect(&desired, |run| run.problems_of_applications().unwrap());
+        findings.iter().any(|it| it.fails() && it.seen.starts_with("the agent is unreachable, and ran /web"))
+    };
+    assert!(!is_reported());
+    let failure = facts::Answer::Failed { status: 1, said: "No route to host".to_owned() };
+    bench.hosts.host("m").failing_ports = [(5051, failure)].into();
+    assert!(is_reported());
+}
