@@ -454,4 +454,7 @@ fn the_balancer_gets_the_settings_of_its_version() {
     }
     let errors = testkit::fixtures::resolve(&inventory(version), &Data::built_in()).1.to_string();
     assert!(errors.contains("but the image is mesosphere/marathon-lb:v1.3.1"), "{errors}");
+    let retagged = inventory(&format!("{version}\nmarathon_lb_image = 'site/lb:1.3.1'"));
+    let errors = testkit::fixtures::resolve(&retagged, &Data::built_in()).1.to_string();
+    assert!(errors.contains("but the image is site/lb:1.3.1"), "{errors}");
 }
