@@ -21,6 +21,8 @@ pub struct Catalogue {
     pub(crate) releases: Releases,
     /// The optional dependencies that the cluster does not use, as pairs of the dependent role and the needed one.
     pub unused_needs: Vec<(RoleName, RoleName)>,
+    /// The built-in templates that the operator has overridden.
+    pub(crate) copied_templates: Vec<String>,
 }
 
 impl Catalogue {
@@ -57,7 +59,12 @@ impl Catalogue {
                 ),
             }
         }
-        let catalogue = Self { roles, releases: Releases::new(data), unused_needs: Vec::new() };
+        let copies =
+            built_in.below("templates").filter(|path| data.bytes(path).ok() != built_in.bytes(path).ok());
+        let copied_templates =
+            copies.filter_map(|path| Some(path.strip_prefix("templates").ok()?.to_string())).collect();
+        let catalogue =
+            Self { roles, releases: Releases::new(data), unused_needs: Vec::new(), copied_templates };
         if diagnostics.is_empty() {
             diagnostics.extend(catalogue.check());
         }

@@ -12,17 +12,21 @@ struct Agent(Place);
 
 impl Agent {
     fn new(vars: &str, resolv_conf: &str) -> Self {
+        Self::with_data(&Data::built_in(), vars, resolv_conf)
+    }
+
+    fn with_data(data: &Data, vars: &str, resolv_conf: &str) -> Self {
         let inventory = format!("{INVENTORY}{vars}")
             .replace(r#"["agent"]"#, r#"["agent", "task-dns"]"#)
             .replace(r#"["mesos"]"#, r#"["docker"]"#);
-        let host = testkit::fixtures::rendered(&inventory, &Data::built_in()).unwrap().pop().unwrap();
+        let host = testkit::fixtures::rendered(&inventory, data).unwrap().pop().unwrap();
         let file = |path: &str| host.files.get(&path.parse::<model::HostPath>().unwrap()).unwrap();
         let agent = Self(Place::new());
         for name in ["add-nameserver", "mesos-dns-config", "mesos-dns-watchdog", "mesos-docker"] {
             agent.install(name, &file(&format!("/usr/local/libexec/calico-mesos-install/{name}")).content);
         }
         agent.install("obstacle", &fact(&host, "task_dns_obstacle"));
-        agent.install("cleanup", Data::built_in().text("templates/task-dns/cleanup").unwrap().text());
+        agent.install("cleanup", data.text("templates/task-dns/cleanup").unwrap().text());
         agent.write("etc/mesos-dns/config.json", &file("/etc/mesos-dns/config.json").content);
         agent.write("etc/resolv.conf", resolv_conf);
         // The inventory's address is not up yet, and the host has another one.
@@ -93,6 +97,18 @@ fn every_lookup_starts_at_mesos_dns_until_the_cleanup() {
         agent.resolv_conf_after("add-nameserver && add-nameserver"),
         format!("{OURS}nameserver 10.0.0.53\noptions ndots:2 disabled-by-task-dns:rotate\n")
     );
+    assert_eq!(agent.resolv_conf_after("cleanup"), original);
+}
+
+#[test]
+fn a_copy_of_an_earlier_cleanup_still_removes_the_server() {
+    let (mut data, original) = (Data::built_in(), "nameserver 10.0.0.53\n");
+    data.insert(
+        "templates/task-dns/cleanup",
+        "sed -i '/# added by calico-mesos-install$/d' /etc/resolv.conf\n",
+    );
+    let agent = Agent::with_data(&data, "", &format!("{OURS}{original}"));
+    assert!(agent.resolv_conf_after("add-nameserver").starts_with("nameserver 10.0.0.4 "));
     assert_eq!(agent.resolv_conf_after("cleanup"), original);
 }
 
