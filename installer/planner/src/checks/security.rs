@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{Input, Problem, Subject};
-use crate::plan::Action;
+use crate::plan::{Action, owned_settings};
 use config::desired::{Caller, Opening, SystemSetting};
 use config::inventory::FirewallKind;
 use config::receipt::MOST_SETTINGS;
@@ -60,14 +60,17 @@ pub(super) fn firewalld(input: &Input<'_>) -> Vec<Problem> {
     problems
 }
 
-/// Run records list a firewalld rule for each client. The receipt lists those that are in effect.
+/// Run records list a firewalld rule for each client. The receipt lists only those that the tool has added.
 fn too_many_rules(subject: &Subject<'_>) -> Option<Problem> {
     let count = subject.desired.system.len();
-    let (level, effect) = match subject.facts.system.firewall {
-        Some(_) => (Level::Excluded, "its receipt would be unreadable"),
-        None => (Level::Warned, "`rollback` cannot return to this run"),
+    if count <= MOST_SETTINGS {
+        return None;
+    }
+    let (level, effect) = match owned_settings(subject.desired, subject.facts).len() > MOST_SETTINGS {
+        true => (Level::Excluded, "its receipt would be unreadable"),
+        false => (Level::Warned, "`rollback` cannot return to this run"),
     };
-    (count > MOST_SETTINGS).then(|| subject.problem(
+    Some(subject.problem(
         level,
         format!("the host has {count} firewall rules and system settings, but the limit is {MOST_SETTINGS}: {effect}"),
         "List networks instead of single addresses in `[access.clients]`, or declare fewer BGP peers for each host.",

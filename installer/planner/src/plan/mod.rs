@@ -63,7 +63,10 @@ pub use units::unhealthy;
 pub use unknown::take_unknown;
 pub use update::with_update;
 
-pub(crate) use {interruption::Interruption, site_files::to_set_aside, step::stops, tasks::restarts};
+pub(crate) use {
+    interruption::Interruption, site_files::to_set_aside, step::stops, system::owned as owned_settings,
+    tasks::restarts,
+};
 
 use config::desired::{DesiredHost, Identity, ManagedUnit, Rolling, Tasks};
 use config::receipt::Receipt;

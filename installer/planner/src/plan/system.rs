@@ -116,7 +116,7 @@ fn has_same_subject(one: &SystemSetting, other: &SystemSetting) -> bool {
 /// The operating system settings to record on the host as applied by the tool, so that they can be reverted later.
 /// Settings that predate the tool are not recorded. A setting that is no longer required stays recorded as long as it
 /// cannot be reverted, for example while firewalld is stopped.
-pub(super) fn owned(desired: &DesiredHost, facts: &Facts) -> Vec<SystemSetting> {
+pub(crate) fn owned(desired: &DesiredHost, facts: &Facts) -> Vec<SystemSetting> {
     let before = || facts.receipt.iter().flat_map(|receipt| &receipt.system);
     let known = |setting: &SystemSetting| before().any(|known| has_same_subject(known, setting));
     let missing = |setting: &SystemSetting| matches!(facts.system.effect(setting), Effect::Missing(_));

@@ -142,4 +142,8 @@ fn more_clients_than_a_receipt_holds_exclude_a_host_with_firewalld() {
     assert!(bench.findings().starts_with("warn firewalld m1: the host has 5"));
     bench.facts("m1").system.firewall = Some(facts::Firewall::default());
     assert!(bench.findings().starts_with("exclude firewalld m1: the host has 5"));
+    // The receipt omits the site's own rules.
+    let now = clients.iter().map(|client| format!("8080/tcp@{client}/32")).collect();
+    bench.facts("m1").system.firewall = Some(facts::Firewall { permanent: Clone::clone(&now), now });
+    assert!(bench.findings().starts_with("warn firewalld m1: the host has 5"), "{}", bench.findings());
 }
