@@ -27,6 +27,10 @@ const STEPS: &[Step] = &[
     ("definitions with Marathon's defaults", |lab| {
         crate::operations::definitions::what_marathon_has_a_default_for_is_accepted(lab)
     }),
+    ("health checks, and a restart of their agent", |lab| {
+        lab.load_images();
+        crate::operations::addresses::names_outlast_a_restart_of_the_agent_and_a_change_of_health(lab)
+    }),
     (
         "volumes: a reboot, a power loss, a lost one",
         crate::volumes::data_outlasts_a_reboot_or_its_loss_is_named,

@@ -1,4 +1,4 @@
-//! The role `task-address-hook`, on a cluster with `init`'s inventory and one agent with the image `busybox`.
+//! The role `task-address-hook`, on a cluster with `init`'s inventory and the image `busybox`.
 
 use serde_json::{Value, json};
 
@@ -10,13 +10,13 @@ const APPS: [&str; 4] = ["netgroup", "network", "bridge", "host"];
 /// All health checks fail while this file exists on the agent.
 const SICK: &str = "/srv/sick";
 
-pub(super) fn names_outlast_a_restart_of_the_agent_and_a_change_of_health(lab: &Lab) {
+pub(crate) fn names_outlast_a_restart_of_the_agent_and_a_change_of_health(lab: &Lab) {
     lab.on("agent-1", "docker network create --driver calico --ipam-driver calico checked");
     let launched = lab.launch_file(&json!(APPS.map(app))).exit(0);
     assert!(!launched.stderr.contains("the agent's address"), "{launched}");
     let addresses = await_health(lab, true);
     assert!(addresses[..2].iter().all(|address| address.starts_with("192.168.")), "{addresses:?}");
-    assert_eq!(addresses[2..], [lab.address(102), lab.address(102)]);
+    assert_eq!(addresses[2..], [lab.on("agent-1", "cat /etc/mesos-slave/ip").trim(); 2]);
 
     lab.on("agent-1", &format!("systemctl restart mesos-slave && touch {SICK}"));
     assert_eq!(await_health(lab, false), addresses);
@@ -36,7 +36,7 @@ fn app(name: &str) -> Value {
     let check = json!({"protocol": "COMMAND", "command": {"value": format!("test ! -e {SICK}")},
         "gracePeriodSeconds": 0, "intervalSeconds": 3, "timeoutSeconds": 2, "maxConsecutiveFailures": 100});
     let mut app = json!({"id": format!("/checked/{name}"), "cmd": "trap exit TERM; sleep 3600 & wait",
-        "cpus": 0.1, "mem": 32, "healthChecks": [check]});
+        "cpus": 0.1, "mem": 32, "constraints": [["hostname", "CLUSTER", "agent-1"]], "healthChecks": [check]});
     let volumes = json!([{"containerPath": "/srv", "hostPath": "/srv", "mode": "RO"}]);
     let docker = |key: &str, value: Value| json!({"type": "DOCKER", "docker": {"image": "busybox", key: value}, "volumes": volumes});
     match name {

@@ -1,6 +1,6 @@
 //! Operating a cluster: reboots, patches, diagnosis, private registries, and the operator's own applications.
 
-mod addresses;
+pub(crate) mod addresses;
 mod databases;
 pub(crate) mod definitions;
 mod diagnosis;
