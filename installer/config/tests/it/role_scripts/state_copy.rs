@@ -70,7 +70,8 @@ fn an_older_copy_of_the_dns_role_gets_the_dependency() {
     let text = data.text(path).unwrap().text().to_owned();
     data.insert(
         path,
-        Vec::from_iter(text.split("\n\n").filter(|table| !table.contains("state-copy"))).join("\n\n"),
+        Vec::from_iter(text.split("\n\n").filter(|table| !table.contains("role = \"state-copy\"")))
+            .join("\n\n"),
     );
     assert!(dns_waits_for_the_copy(&master(&with_copy(), &data)));
 }
@@ -92,5 +93,32 @@ fn names_count_as_frozen_after_two_minutes() {
     for (seconds, expected) in [(120, "no"), (121, "no master is elected")] {
         fs_err::write(place.path("frozen"), format!("{seconds} no master is elected\n")).unwrap();
         assert_eq!(place.says(&script), expected);
+    }
+}
+
+#[test]
+fn a_host_reports_its_own_stale_names_unless_a_master_explains_them() {
+    let script = fact(&master(&with_copy(), &Data::built_in()), "mesos_dns_is_stale");
+    let (library, own) = script.split_once("# template: ").unwrap();
+    for (age, refresh, publishers, expected) in [
+        (110, 1, "", "no"),
+        (130, 1, "", "yes"),
+        (130, 60, "", "no"),
+        (130, 1, "503 this master follows master@10.0.0.3:5050", "yes"),
+        (130, 1, "200 {}", "yes"),
+        (130, 1, "503 no master is elected", "no"),
+    ] {
+        let responses = format!(
+            r#"http_ask() {{
+                response='{publishers}'
+                [[ $1 != */v1/config ]] || response="200 {{\"RefreshSeconds\": {refresh}, \"SOASerial\": $(($(date +%s) - {age}))}}"
+                read -r http_status http_body <<<"$response"
+            }}"#
+        );
+        assert_eq!(
+            Place::new().says(&format!("{library}{responses}\n# {own}")),
+            expected,
+            "{age} {publishers}"
+        );
     }
 }
