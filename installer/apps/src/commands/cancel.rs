@@ -30,21 +30,30 @@ pub(super) fn is_needed(app: &App, force: bool) -> bool {
         false => app.outdated_tasks().next().is_some() || surplus(app) > 0,
     };
     // Tasks with volumes keep their IDs, so those that were replaced first are killed first again.
-    is_unfinished && !app.has_volumes() && app.serving_tasks().next().is_some()
+    is_unfinished && !app.has_volumes() && !kept(app).is_empty()
 }
 
-/// Cancels the app's deployments, and kills the tasks that are not serving. An interrupt does not stop it, because the
-/// next request must follow.
+/// The IDs of the tasks that serve or, if none does, that have served: on busy agents, all checks can time out at once.
+pub(super) fn kept(app: &App) -> Vec<&str> {
+    let mut tasks = Vec::from_iter(app.serving_tasks());
+    if tasks.is_empty() {
+        tasks.extend(app.live_tasks().filter(|task| task.was_healthy() && !app.awaits_readiness(task)));
+    }
+    tasks.into_iter().map(|task| &*task.id).collect()
+}
+
+/// Cancels the app's deployments, and kills the tasks that are neither [`kept`] nor serving. An interrupt does not stop
+/// it, because the next request must follow.
 pub(super) fn clear(session: &mut Session<'_>, app: &App, next: Next) -> Result<(), Explanation> {
-    let serving = app.serving_tasks().count();
-    if next == Next::Restart && (serving as u64) < app.instances && app.restarts_below_capacity() {
+    let kept = kept(app);
+    if next == Next::Restart && (kept.len() as u64) < app.instances && app.restarts_below_capacity() {
         return Err(Explanation::new(
             "only some of the app's tasks are healthy, and with a `minimumHealthCapacity` below 1 a restart could kill those first",
             "Launch a corrected definition with `apps launch --force`.",
         ));
     }
-    let (id, kept) = (&app.id, quantity(serving, "healthy task"));
-    session.progress(format!("cancelling the unfinished deployment of {id}, and keeping {kept} meanwhile"));
+    let (id, tasks) = (&app.id, quantity(kept.len(), "task"));
+    session.progress(format!("cancelling the unfinished deployment of {id}, and keeping {tasks} meanwhile"));
     for deployment in app.deployment_ids().filter(|id| is_plain(id)) {
         match session.marathon.call(session.hosts, &Call::cancel(deployment)) {
             Err(error) if !error.is_not_found() => return Err(error.into()),
@@ -56,7 +65,7 @@ pub(super) fn clear(session: &mut Session<'_>, app: &App, next: Next) -> Result<
         let now = session.marathon.app(session.hosts, id, PAUSE)?;
         // The readiness results have gone with the deployment.
         let failed = now.live_tasks().filter(|task| !now.is_serving(task) || app.awaits_readiness(task));
-        let failed = Vec::from_iter(failed.map(|task| &*task.id));
+        let failed = Vec::from_iter(failed.map(|task| &*task.id).filter(|id| !kept.contains(id)));
         let call = match surplus(&now) {
             _ if failed.is_empty() => return Ok(()),
             0 if next == Next::Restart => return Ok(()),

@@ -210,9 +210,9 @@ impl Deployment {
         let clears = !changes.is_empty()
             && update.instances() != Some(0)
             && cancel::is_needed(&app, self.options.force);
-        let serving = app.serving_tasks().count() as u64;
+        let kept = cancel::kept(&app).len() as u64;
         if let Some(baseline) = &mut baseline {
-            baseline.lowered = (clears && serving != update.wanted.instances()).then_some(serving);
+            baseline.lowered = (clears && kept != update.wanted.instances()).then_some(kept);
             baseline.store(session, id);
         }
         let mut outcome =
@@ -222,7 +222,7 @@ impl Deployment {
             return Outcome { changes, ..outcome };
         }
         let instances = baseline.map_or(app.instances, |baseline| baseline.instances);
-        if clears && serving < instances {
+        if clears && kept < instances {
             // Scaling would cancel an update that Marathon has made after all.
             let is_unknown = outcome.kind == AppOutcome::Unknown;
             if is_unknown || cancel::restore_instances(session, id, instances).is_err() {

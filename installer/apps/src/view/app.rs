@@ -340,9 +340,10 @@ pub(crate) struct Address {
 }
 
 #[derive(Debug, Clone, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, rename_all = "camelCase")]
 struct Health {
     alive: bool,
+    first_success: Option<String>,
 }
 
 /// A persistent volume.
@@ -391,5 +392,11 @@ impl Task {
     pub(crate) fn is_healthy(&self) -> Option<bool> {
         let passes = |result: &Option<Health>| result.as_ref().is_some_and(|result| result.alive);
         (!self.health_check_results.is_empty()).then(|| self.health_check_results.iter().all(passes))
+    }
+
+    /// Whether it has health checks, and has passed each at some time.
+    pub(crate) fn was_healthy(&self) -> bool {
+        let passed = |result: &Option<Health>| result.as_ref().is_some_and(|it| it.first_success.is_some());
+        !self.health_check_results.is_empty() && self.health_check_results.iter().all(passed)
     }
 }

@@ -46,6 +46,16 @@ fn force_keeps_the_healthy_tasks_wherever_it_is_stopped() {
 }
 
 #[test]
+fn force_keeps_the_tasks_whose_checks_fail_for_a_moment() {
+    for delay in [Duration::ZERO, Duration::from_millis(1)] {
+        let mut model = after_a_bad_version(&app("bad", 2, 1.0));
+        model.overload = model.fake.elapsed + delay..model.fake.elapsed + Duration::from_secs(10);
+        assert_eq!(model.launch(&app("fixed", 2, 1.0), FORCE).kind, AppOutcome::Running, "{delay:?}");
+        assert_eq!((model.commands(), model.fewest_healthy), (vec!["fixed"; 2], 2), "{delay:?}");
+    }
+}
+
+#[test]
 fn without_force_a_deployment_is_left_alone() {
     let mut model = after_a_bad_version(&app("bad", 2, 1.0));
     assert_outcome(&model.launch(&app("fixed", 2, 1.0), PLAIN), AppOutcome::Failed, "--force");

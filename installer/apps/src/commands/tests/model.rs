@@ -46,6 +46,8 @@ pub(super) struct Model {
     pub(super) other_change: Option<(Duration, Value)>,
     pub(super) tasks: BTreeMap<String, Task>,
     pub(super) are_agents_off: bool,
+    /// While it lasts, the checks of healthy tasks time out.
+    pub(super) overload: Range<Duration>,
     launched: usize,
     /// The old tasks that the deployment in progress has yet to kill.
     deployment: Option<Vec<String>>,
@@ -199,6 +201,7 @@ impl Model {
     }
 
     fn app(&self) -> Value {
+        let health = json!({"alive": !self.overload.contains(&self.fake.elapsed), "firstSuccess": "1"});
         let task = |(id, task): (&String, &Task)| {
             let state = match task.state {
                 State::Starting | State::Healthy => "TASK_RUNNING",
@@ -208,7 +211,7 @@ impl Model {
             json!({
                 "id": id, "host": task.host, "state": state, "version": version(task.version),
                 "stagedAt": (task.state != State::Suspended).then_some("1"),
-                "healthCheckResults": Vec::from_iter((task.state == State::Healthy).then(|| json!({"alive": true}))),
+                "healthCheckResults": Vec::from_iter((task.state == State::Healthy).then_some(&health)),
                 "localVolumes": Vec::from_iter(self.has_volumes().then(|| json!({"persistenceId": id}))),
             })
         };
