@@ -2,6 +2,7 @@
 //! after runs that were interrupted.
 
 mod answers;
+mod balancer;
 mod boot;
 mod dead_members;
 mod distributions;

@@ -89,7 +89,8 @@ fn the_plan_announces_the_update_to_1_15(lab: &mut Lab) {
     assert_eq!(lab.on("agent-2", "docker ps --format '{{.Image}}'"), image);
     let request = format!("curl -sSf http://{}:20005", lab.address(103));
     assert_eq!(lab.eventually_on("master-1", "a response through the new version", &request), ANSWER);
-    assert!(lab.on("agent-2", CONFIG).contains("option redispatch 1"));
+    let config = lab.on("agent-2", CONFIG);
+    assert!(config.contains("option redispatch 1") && config.contains("retry-on"), "{config}");
 }
 
 /// The last hop: HAProxy takes a request, by service port and by virtual host, and the task answers it.

@@ -446,7 +446,8 @@ fn the_balancer_gets_the_settings_of_its_version() {
     for (vars, is_new) in [("", false), (image, false), (&format!("{version}\n{image}"), true)] {
         let unit = file(&inventory(vars), "a1", "/etc/systemd/system/marathon-lb.service").unwrap();
         assert_eq!(unit.contains("marathon-lb115.tar"), is_new, "{unit}");
-        for (name, is_used) in [("resync", is_new), ("backend-head", is_new), ("hosts", !is_new)] {
+        for name in ["resync", "backend-head", "http-options", "hosts"] {
+            let is_used = is_new != (name == "hosts");
             let path = format!("/etc/marathon-lb/{name}");
             let is_written = file(&inventory(vars), "a1", &path).is_some();
             assert_eq!((is_written, unit.contains(&path)), (is_used, is_used), "{path} with {vars}");
