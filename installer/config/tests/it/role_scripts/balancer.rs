@@ -27,7 +27,7 @@ fn status_after_a_reset(method: &str) -> String {
     fs_err::write(place.path("haproxy.cfg"), config).unwrap();
     let mut client = TcpStream::connect(front.local_addr().unwrap()).unwrap();
     let mut command = Command::new("haproxy");
-    command.args(["-q", "-f"]).arg(place.path("haproxy.cfg")).stdin(OwnedFd::from(front));
+    command.arg("-f").arg(place.path("haproxy.cfg")).stdin(OwnedFd::from(front));
     let mut haproxy = command.spawn().unwrap();
     drop(command);
     std::thread::spawn(move || {
