@@ -16,7 +16,7 @@ pub(crate) fn names_outlast_a_restart_of_the_agent_and_a_change_of_health(lab: &
     assert!(!launched.stderr.contains("the agent's address"), "{launched}");
     let addresses = await_health(lab, true);
     assert!(addresses[..2].iter().all(|address| address.starts_with("192.168.")), "{addresses:?}");
-    assert_eq!(addresses[2..], [lab.on("agent-1", "cat /etc/mesos-slave/ip").trim(); 2]);
+    assert_eq!(addresses[2..], [agent_address(lab).as_str(); 2]);
 
     lab.on("agent-1", &format!("systemctl restart mesos-slave && touch {SICK}"));
     assert_eq!(await_health(lab, false), addresses);
@@ -55,7 +55,13 @@ fn await_health(lab: &Lab, healthy: bool) -> [String; 4] {
         so(statuses.iter().all(|status| status["healthy"] == healthy), statuses.clone()).map(|()| statuses)
     });
     let address = "/container_status/network_infos/0/ip_addresses/0/ip_address";
-    statuses.map(|status| status.pointer(address).and_then(Value::as_str).unwrap().to_owned())
+    // An agent that is still recovering adds no address of its own. Mesos-DNS then uses the agent's all the same.
+    let agent = agent_address(lab);
+    statuses.map(|status| status.pointer(address).and_then(Value::as_str).unwrap_or(&agent).to_owned())
+}
+
+fn agent_address(lab: &Lab) -> String {
+    lab.on("agent-1", "cat /etc/mesos-slave/ip").trim().to_owned()
 }
 
 fn last_status(state: &Value, name: &str) -> Option<Value> {
