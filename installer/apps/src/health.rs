@@ -94,13 +94,19 @@ pub fn checks(proof: &Proof<'_>) -> Vec<Finding> {
     findings
 }
 
-/// Reports each agent that [`View::probe_agents`] has found unreachable.
-pub fn unreachable_agents(cluster: &Cluster, view: &View) -> Vec<Finding> {
+/// Adds each agent that [`View::probe_agents`] has found unreachable to the `problems` that [`checks`] has found. It
+/// takes the place of its applications, whose health checks fail for the same reason.
+pub fn with_unreachable_agents(cluster: &Cluster, view: &View, mut problems: Vec<Finding>) -> Vec<Finding> {
     let finding = |(agent, seen): (&str, String)| {
         Finding::new(APPLICATIONS, cluster.agent(agent).map(|host| &host.name), Level::Failed, seen)
             .with_remedy("Bring the host back before then. Afterwards, volumes need `apps recover`: docs/volumes.md#a-lost-volume")
     };
-    view.unreachable_agents().into_iter().map(finding).collect()
+    let agents = Vec::from_iter(view.unreachable_agents().into_iter().map(finding));
+    if !agents.is_empty() {
+        problems.retain(|problem| problem.name != APPLICATIONS);
+        problems.extend(applications(view).into_iter().filter(|finding| !finding.ok));
+    }
+    [agents, problems].concat()
 }
 
 fn tasks_known(proof: &Proof<'_>, view: &View, master: &Master) -> Vec<Finding> {
@@ -177,8 +183,8 @@ fn applications(view: &View) -> Vec<Finding> {
         let is_clusters = matches!(view.obstacle(app), Some(Obstacle::Cluster(_)));
         Some(Finding::new(APPLICATIONS, None, if is_clusters { Level::Failed } else { Level::Warned }, seen))
     };
-    let mut findings: Vec<Finding> =
-        view.apps.iter().filter_map(|app| finding(app).or_else(|| shared_agent(app))).collect();
+    let reachable = view.apps.iter().filter(|app| app.unreachable_tasks().next().is_none());
+    let mut findings = Vec::from_iter(reachable.filter_map(|app| finding(app).or_else(|| shared_agent(app))));
     if findings.is_empty() && !view.apps.is_empty() {
         let seen = format!("{} checked, none crashing or stuck", quantity(view.apps.len(), "application"));
         return vec![Finding::proof(APPLICATIONS, None, true, seen)];

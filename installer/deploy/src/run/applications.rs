@@ -69,20 +69,20 @@ impl Run<'_> {
             }
         }
         findings.retain(|finding| !finding.ok);
-        Ok([self.unfinished(), self.unreachable_agents()?, findings].concat())
+        Ok([self.unfinished(), self.with_unreachable_agents(findings)?].concat())
     }
 
-    /// Reports the applications on those agents of the run that the masters cannot reach.
-    fn unreachable_agents(&mut self) -> Result<Vec<Finding>, RunError> {
+    /// Adds those agents of the run that the masters cannot reach, with their applications.
+    fn with_unreachable_agents(&mut self, problems: Vec<Finding>) -> Result<Vec<Finding>, RunError> {
         let agents = self.hosts.iter().filter(|host| host.resolved.runs("mesos-agent"));
         let agents = BTreeSet::from_iter(agents.map(|host| host.resolved.agent_name.clone()));
-        let Some(mut view) = self.view()? else { return Ok(Vec::new()) };
+        let Some(mut view) = self.view()? else { return Ok(problems) };
         let cluster = self.options.cluster;
         let masters = Vec::from_iter(cluster.running("mesos-master").map(|host| host.name.clone()));
         view.probe_agents(&mut self.connections(Vec::new(), &mut |_| {}), &masters, |agent| {
             agents.contains(agent)
         });
-        Ok(health::unreachable_agents(cluster, &view))
+        Ok(health::with_unreachable_agents(cluster, &view, problems))
     }
 
     /// Whether Marathon has a role, which volumes need: in the inventory, or still on a host. The site's own

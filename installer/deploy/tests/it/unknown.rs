@@ -91,7 +91,7 @@ fn a_host_that_is_lost_after_its_facts_were_read_is_unreachable_for_status() {
 }
 
 #[test]
-fn an_agent_that_only_the_masters_cannot_reach_is_reported() {
+fn an_agent_that_the_masters_cannot_reach_is_reported_in_place_of_its_applications() {
     let (bench, desired) = Bench::installed(
         "cluster = { name = 'demo', release = 'lab', containerizers = ['mesos'] }
         hosts = [
@@ -102,17 +102,25 @@ fn an_agent_that_only_the_masters_cannot_reach_is_reported() {
     let responses = [
         (
             "/v2/apps?embed=apps.tasks&embed=apps.lastTaskFailure",
-            r#"{"apps": [{"id": "/web", "instances": 1, "tasks": [{"id": "web.1", "host": "a"}]}]}"#,
+            r#"{"apps": [{"id": "/idle", "instances": 1, "deployments": [{"id": "d"}]}, {"id": "/web", "instances": 1,
+                "tasks": [{"id": "web.1", "host": "a", "state": "TASK_RUNNING", "healthCheckResults": [{"alive": false}]}]}]}"#,
         ),
-        ("/state", r#"{"elected_time": 1, "slaves": [{"hostname": "a", "pid": "slave(1)@10.0.0.11:5051"}]}"#),
+        (
+            "/state",
+            r#"{"elected_time": 1, "orphan_tasks": [{"id": "web.1"}],
+            "slaves": [{"hostname": "a", "pid": "slave(1)@10.0.0.11:5051", "active": true}]}"#,
+        ),
     ];
     bench.hosts.host("m").lines.extend(responses.map(|(path, body)| (path.to_owned(), body.to_owned())));
-    let is_reported = || {
-        let findings = bench.inspect(&desired, |run| run.problems_of_applications().unwrap());
-        findings.iter().any(|it| it.fails() && it.seen.starts_with("the agent is unreachable, and ran /web"))
+    let assert_reports = |expected: [&str; 2]| {
+        let mut found = bench.inspect(&desired, |run| run.problems_of_applications().unwrap());
+        found.retain(|it| it.name == "applications");
+        let matches = found.iter().zip(expected).all(|(it, start)| it.seen.starts_with(start));
+        assert!(found.len() == 2 && matches, "{found:?}");
+        found[0].fails()
     };
-    assert!(!is_reported());
+    assert_reports(["/idle is stuck", "/web is unhealthy"]);
     let failure = facts::Answer::Failed { status: 1, said: "No route to host".to_owned() };
     bench.hosts.host("m").failing_ports = [(5051, failure)].into();
-    assert!(is_reported());
+    assert!(assert_reports(["the agent is unreachable, and ran /web", "/idle is stuck"]));
 }

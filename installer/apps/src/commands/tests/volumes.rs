@@ -173,7 +173,9 @@ fn the_tasks_of_a_dead_agent_are_not_running_although_the_master_lists_them() {
     let view = model.view();
     let state = AppState::from(&view.apps[0]);
     assert_eq!((state.running, state.tasks[0].healthy), (0, None));
-    let [finding] = &health::unreachable_agents(&SITE.0, &view)[..] else { panic!("{view:?}") };
+    let [finding] = &health::with_unreachable_agents(&SITE.0, &view, Vec::new())[..] else {
+        panic!("{view:?}")
+    };
     assert_eq!(finding.host.as_ref().unwrap().as_str(), "agent-1");
     assert!(finding.seen.contains("/shop/app (1 of 1, with a volume)") && finding.seen.ends_with(outlook));
 }
