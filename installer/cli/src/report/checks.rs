@@ -129,8 +129,10 @@ fn details(check: &Finding, hosts: Vec<&str>) -> String {
     format!("{} {}{hosts}: {}\n{remedy}", mark(check.level), check.name, indented(&check.seen, 4))
 }
 
+/// Many checks have no section, since their remedy says all.
 fn where_to_read(check: &str) -> String {
-    format!("    See docs/troubleshooting.md#{check}\n")
+    let address = format!("docs/troubleshooting.md#{check}");
+    crate::manual::text_at(&address).map(|_| format!("    See {address}\n")).unwrap_or_default()
 }
 
 /// Whether `check` was skipped, and `checks` contains another skipped result with the same check name, host and reason.
@@ -192,4 +194,15 @@ fn matrix<'a>(checks: impl IntoIterator<Item = &'a Finding>) -> String {
     };
     let row = |from: &&str| once((*from).to_owned()).chain(names.iter().map(|to| cell(from, to))).collect();
     show_grid(once("reaches").chain(names.iter().copied()), names.iter().map(row)) + "\n"
+}
+
+#[cfg(test)]
+mod tests {
+    use super::where_to_read;
+
+    #[test]
+    fn only_a_section_that_exists_is_cited() {
+        assert_eq!(where_to_read("task-path"), "    See docs/troubleshooting.md#task-path\n");
+        assert_eq!(where_to_read("exposure"), "");
+    }
 }
