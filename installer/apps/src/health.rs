@@ -98,8 +98,11 @@ pub fn checks(proof: &Proof<'_>) -> Vec<Finding> {
 /// takes the place of its applications, whose health checks fail for the same reason.
 pub fn with_unreachable_agents(cluster: &Cluster, view: &View, mut problems: Vec<Finding>) -> Vec<Finding> {
     let finding = |(agent, seen): (&str, String)| {
-        Finding::new(APPLICATIONS, cluster.agent(agent).map(|host| &host.name), Level::Failed, seen)
-            .with_remedy("Bring the host back before then. Afterwards, volumes need `apps recover`: docs/volumes.md#a-lost-volume")
+        let finding = match cluster.agent(agent) {
+            Some(host) => Finding::new(APPLICATIONS, Some(&host.name), Level::Failed, seen),
+            None => Finding::new(APPLICATIONS, None, Level::Warned, format!("{agent}: {seen}")),
+        };
+        finding.with_remedy("Bring the host back before then. Afterwards, volumes need `apps recover`: docs/volumes.md#a-lost-volume")
     };
     let agents = Vec::from_iter(view.unreachable_agents().into_iter().map(finding));
     if !agents.is_empty() {
@@ -238,7 +241,10 @@ fn unused_volumes(cluster: &Cluster, view: &View, app: &App) -> Vec<Finding> {
         Finding::new(VOLUMES, host.map(|host| &host.name), level, seen).with_remedy(help)
     };
     let recover = || {
-        format!("Recover the data with `apps recover INVENTORY {}`: docs/volumes.md#a-lost-volume", app.id)
+        format!(
+            "Recover the data with `apps recover INVENTORY {}`, or give it up with `--release`: docs/volumes.md#a-lost-volume",
+            app.id
+        )
     };
     let choose = |task: &Task| {
         format!(

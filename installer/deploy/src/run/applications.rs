@@ -72,7 +72,8 @@ impl Run<'_> {
         Ok([self.unfinished(), self.with_unreachable_agents(findings)?].concat())
     }
 
-    /// Adds those agents of the run that the masters cannot reach, with their applications.
+    /// Adds the agents that the masters cannot reach, with their applications: those of the run, and those that are no
+    /// longer in the inventory.
     fn with_unreachable_agents(&mut self, problems: Vec<Finding>) -> Result<Vec<Finding>, RunError> {
         let agents = self.hosts.iter().filter(|host| host.resolved.runs("mesos-agent"));
         let agents = BTreeSet::from_iter(agents.map(|host| host.resolved.agent_name.clone()));
@@ -80,7 +81,7 @@ impl Run<'_> {
         let cluster = self.options.cluster;
         let masters = Vec::from_iter(cluster.running("mesos-master").map(|host| host.name.clone()));
         view.probe_agents(&mut self.connections(Vec::new(), &mut |_| {}), &masters, |agent| {
-            agents.contains(agent)
+            agents.contains(agent) || cluster.agent(agent).is_none()
         });
         Ok(health::with_unreachable_agents(cluster, &view, problems))
     }

@@ -123,4 +123,8 @@ fn an_agent_that_the_masters_cannot_reach_is_reported_in_place_of_its_applicatio
     let failure = facts::Answer::Failed { status: 1, said: "No route to host".to_owned() };
     bench.hosts.host("m").failing_ports = [(5051, failure)].into();
     assert!(assert_reports(["the agent is unreachable, and ran /web", "/idle is stuck"]));
+
+    let former = |text: &str| text.replace(r#""a""#, r#""former""#);
+    bench.hosts.host("m").lines.extend(responses.map(|(path, body)| (path.to_owned(), former(body))));
+    assert!(!assert_reports(["former: the agent is unreachable, and ran /web", "/idle is stuck"]));
 }
