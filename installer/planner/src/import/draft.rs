@@ -18,6 +18,7 @@ const NEXT_STEPS_OF_TAKEOVER: &str = r#"# [access]
 # firewall = "nftables"  # close the cluster's ports to strangers
 # from = []  # the operators' networks, which may reach the web interfaces: ["10.0.0.0/8"]
 # With volumes, set `mesos_master_flags.max_slave_ping_timeouts = 24`, so that they outlast a reboot: docs/volumes.md
+# For addresses outside Docker, add "mesos" to `containerizers`, and `apps restart` the applications with `ipAddress`.
 # For the names of tasks, add the roles "state-copy" and "mesos-dns" to the masters, and "task-dns" and
 # "task-address-hook" to the agents. Set `mesos_dns_refresh` and `mesos_dns_ttl` to "1s": docs/names.md"#;
 
