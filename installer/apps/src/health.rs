@@ -242,7 +242,7 @@ fn unused_volumes(cluster: &Cluster, view: &View, app: &App) -> Vec<Finding> {
     };
     let recover = || {
         format!(
-            "Recover the data with `apps recover INVENTORY {}`, or give it up with `--release`: docs/volumes.md#a-lost-volume",
+            "Recover the data with `apps recover INVENTORY {}`; add `--release` only if its host is gone for good: docs/volumes.md#a-lost-volume",
             app.id
         )
     };
