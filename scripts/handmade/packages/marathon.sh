@@ -2,7 +2,7 @@
 # Starts Marathon with the options that Mesosphere's package derives from the same files and variables. The jar follows this script.
 set -e
 shopt -s nullglob
-options=()
+options=("$@")
 
 for file in /etc/marathon/conf/*; do
     name=${file##*/}
