@@ -315,11 +315,22 @@ impl fmt::Display for KeyChange {
     }
 }
 
+/// Shortens `text` to a part that includes its first difference from `other`.
+fn excerpt(text: &str, other: &str) -> String {
+    const LONGEST: usize = 100;
+    const CONTEXT: usize = 20;
+    let same = text.chars().zip(other.chars()).take_while(|(own, other)| own == other).count();
+    match same + CONTEXT > LONGEST {
+        true => shortened(['…'].into_iter().chain(text.chars().skip(same - CONTEXT)).collect(), LONGEST),
+        false => shortened(text.to_owned(), LONGEST),
+    }
+}
+
 fn compare(path: &str, wanted: &Value, current: &Value, changes: &mut Vec<KeyChange>) {
     let key = path.rsplit('.').next().unwrap_or(path);
-    let shown = |value: &Value| match path.starts_with("env") {
+    let shown = |value: &Value, other: &Value| match path.starts_with("env") {
         true => "…".to_owned(),
-        false => shortened(value.to_string(), 100),
+        false => excerpt(&value.to_string(), &other.to_string()),
     };
     match (wanted, current) {
         (Value::Object(fields), Value::Object(now)) => {
@@ -335,11 +346,11 @@ fn compare(path: &str, wanted: &Value, current: &Value, changes: &mut Vec<KeyCha
                 compare(&format!("{path}.{place}"), item, now, changes);
             }
         }
-        (_, Value::Null) => changes.push(Edit::Added(shown(wanted)).at(path)),
+        (_, Value::Null) => changes.push(Edit::Added(shown(wanted, current)).at(path)),
         // A wanted port of 0 is not a difference: it lets Marathon choose a service port, which Marathon then keeps.
         _ if *wanted == 0 && (["port", "servicePort"].contains(&key) || path.starts_with("ports.")) => {}
         _ if is_same(wanted, current) => {}
-        _ => changes.push(Edit::Replaced(shown(current), shown(wanted)).at(path)),
+        _ => changes.push(Edit::Replaced(shown(current, wanted), shown(wanted, current)).at(path)),
     }
 }
 
@@ -377,6 +388,15 @@ mod tests {
         assert_eq!(update.difference(), expected);
         let sent = body(&update.alone(false).unwrap());
         assert_eq!([&sent["labels"], &sent["constraints"]], [&json!({}), &json!([])]);
+    }
+
+    #[test]
+    fn a_long_value_is_shown_where_it_differs() {
+        let cmd = |end: &str| json!(format!("{} {end}", "é".repeat(200)));
+        let mut changes = Vec::new();
+        compare("cmd", &cmd("new"), &cmd("old"), &mut changes);
+        let context = "é".repeat(19);
+        assert_eq!(changes[0].to_string(), format!("~ cmd: …{context} old\" → …{context} new\""));
     }
 
     #[test]
