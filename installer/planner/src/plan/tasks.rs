@@ -159,7 +159,7 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
         .iter()
         .map(|ended| format!("{}, which kills tasks: {}", ended.why, listed(facts, ended.listed_by)));
     let downtime =
-        "applications on Calico networks can be down, since their tasks cannot move while TLS is switched";
+        "while TLS is switched, tasks on Calico networks only restart, so their applications can be down";
     let reason = reasons.chain(switches_tls.then(|| downtime.to_owned())).collect::<Vec<_>>().join("; ");
     let ends = |step: &Step| ended.iter().any(|ended| restarts(step, ended.by) || stops(step, ended.by));
     // Until they have moved, the tasks of a departing host need its other services too, such as DNS.

@@ -108,6 +108,9 @@ fn of_unit(
         let reason = match facts.settings.get(name) {
             Some(SettingFacts::Value(value)) if value == wanted => continue,
             Some(SettingFacts::Value(value)) if value.is_empty() => "it is not set".to_owned(),
+            Some(SettingFacts::Value(value)) if value.split(' ').any(|word| word.ends_with('?')) => {
+                format!("it is {}, where `?` marks an outdated entry", Set::shown(value, *fingerprint))
+            }
             Some(SettingFacts::Value(value)) => format!("it is {}", Set::shown(value, *fingerprint)),
             Some(SettingFacts::Unreadable(_)) => {
                 format!(
