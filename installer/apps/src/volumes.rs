@@ -18,7 +18,7 @@ use config::resolve::{Cluster, ClusterHost};
 use facts::finding::{Finding, Level};
 use facts::{Answer, Question};
 use model::HostName;
-use model::diagnostic::{Explanation, commas, shortened};
+use model::diagnostic::{Explanation, commas, few, shortened};
 
 /// The name of the check that fails if a run would lose persistent volumes. With `--abandon-volumes`, the check only
 /// warns.
@@ -132,6 +132,18 @@ pub fn of_absent(host: &ClusterHost, known: [Option<&Owners>; 2], is_accepted: b
     let remedy = "Power the host on. If you restore without it, only volumes that are older than the backup are \
          kept on its disk.";
     host.has("mesos-agent").then(|| loss(&host.name, seen, remedy, is_accepted))
+}
+
+/// Warns about the volumes on hosts that the inventory does not list. Marathon replaces them whether or not the run
+/// continues, so a refusal would protect nothing.
+pub fn of_unlisted(cluster: &Cluster, owners: &Owners) -> Option<Finding> {
+    let unlisted = owners.iter().filter(|(host, _)| cluster.host(host).is_none());
+    let places = few(unlisted.map(|(host, apps)| format!("{host} ({})", few(apps))));
+    let seen = format!("persistent volumes remain on hosts outside the inventory: {places}");
+    let remedy = "Once such an agent is gone, its tasks restart on empty volumes. `apps recover` copies the data only from \
+         a host in the inventory, which may have `roles = []`: docs/volumes.md#a-lost-volume.";
+    (!places.is_empty())
+        .then(|| Finding::new(CHECK, None, Level::Warned, shortened(seen, 2000)).with_remedy(remedy))
 }
 
 fn loss(host: &HostName, seen: String, remedy: &str, is_accepted: bool) -> Finding {

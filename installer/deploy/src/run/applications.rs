@@ -131,6 +131,10 @@ impl Run<'_> {
                 hosts.filter_map(|host| volumes::of_absent(host, [saved, present.as_ref()], is_accepted)),
             );
         }
+        if self.left_hosts.has_unlisted_hosts {
+            findings
+                .extend(self.owners_of_volumes()?.iter().flat_map(|all| volumes::of_unlisted(cluster, all)));
+        }
         Ok(findings)
     }
 

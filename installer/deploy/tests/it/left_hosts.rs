@@ -371,3 +371,22 @@ fn tls_is_not_switched_without_an_agent_that_runs() {
     site.fail_probes(&[22, 5051], "No route to host");
     site.assert_deletes(&[]);
 }
+
+#[test]
+fn the_volumes_of_a_deleted_agent_are_listed() {
+    const APPS: &str = r#"{"apps": [
+        {"id": "/db", "tasks": [{"host": "a2", "state": "TASK_LOST", "localVolumes": [{}]}]},
+        {"id": "/cache", "tasks": [{"host": "a1", "localVolumes": [{}]}, {"host": "a2"}]}]}"#;
+    let site = Site::of(
+        "cluster = { name = 'demo', release = 'lab', containerizers = ['mesos'] }
+        vars.marathon_options.mesos_role = 'storage'
+        hosts = [
+            { name = 'm', address = '10.0.0.1', roles = ['master'] },
+            { name = 'a1', address = '10.0.0.11', roles = ['agent'] },
+        ]",
+    );
+    let site = site.with(("m", "/v2/apps?embed=apps.tasks&embed=apps.lastTaskFailure", APPS));
+    let done = site.reporting(RECORDS).apply().unwrap();
+    let seen = Vec::from_iter(done.findings.iter().filter(|it| it.name == "volumes").map(|it| &it.seen));
+    assert_eq!(seen, ["persistent volumes remain on hosts outside the inventory: a2 (/db)"]);
+}

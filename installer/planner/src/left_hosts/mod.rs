@@ -90,6 +90,8 @@ pub struct Decision {
     pub deletions: Deletions,
     /// A failure for each live host that would be cut off, and a warning for each host whose records stay.
     pub findings: Vec<Finding>,
+    /// Whether the records or the access of a host outside the inventory are at stake.
+    pub has_unlisted_hosts: bool,
 }
 
 impl LeftHosts {
@@ -140,6 +142,7 @@ impl LeftHosts {
         for Case { host, is_deletable, loss, stopped_by } in &self.cases {
             let signs = if stopped_by.is_some() { Signs::default() } else { evidence.signs(host) };
             let is_in_inventory = input.cluster.host(&host.name).is_some();
+            decision.has_unlisted_hosts |= !is_in_inventory;
             // A host that is still in the inventory is being retired, not locked out.
             let is_retiring = signs.is_alive && is_in_inventory;
             if *is_deletable && (signs.of_use.is_empty() || is_forced && !is_retiring) {
