@@ -10,8 +10,8 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use super::store::Endpoint;
-use super::view::{Master, Task, View};
-use facts::finding::Finding;
+use super::view::{Master, Network, Task, View};
+use facts::finding::{Finding, Level};
 use facts::proof::Proof;
 use model::diagnostic::{few, quantity, shortened};
 
@@ -61,12 +61,43 @@ pub(super) fn held(proof: &Proof<'_>, view: &View, master: &Master) -> Vec<Findi
     let shared = holders.iter().filter_map(|(address, holders)| holders.shared(*address)).take(MOST);
     let unrouted = holders.iter().filter_map(|(address, holders)| holders.unrouted(*address, proof, view));
     let mut findings: Vec<Finding> = shared.chain(unrouted.take(MOST)).collect();
+    let isolated = view.apps.iter().filter(|app| !app.is_docker() && app.network() == Network::Own);
+    let tasks = isolated.flat_map(|app| app.tasks.iter().map(move |task| (app.id.as_str(), task)));
+    let tasks = tasks.filter(|(_, task)| runs(task) && !task.addresses().iter().any(is_own));
+    findings.extend(without_address(proof, view, tasks, &holders));
     if findings.is_empty() && !holders.is_empty() {
         let seen =
             format!("Calico routes to {}, each with a unique address", quantity(holders.len(), "container"));
         findings.push(Finding::proof(HELD, None, true, seen));
     }
     findings
+}
+
+/// Warns about tasks that have asked for an address, but started before their agent had net-modules. `tasks` are those
+/// for which Marathon lists none, with their applications. Since Marathon can miss an address, a task counts only if
+/// its agent has no endpoint that could be the task's.
+fn without_address<'a>(
+    proof: &Proof<'_>,
+    view: &View,
+    tasks: impl Iterator<Item = (&'a str, &'a Task)>,
+    holders: &BTreeMap<Ipv4Addr, Holders<'_>>,
+) -> Option<Finding> {
+    let unmatched = holders.values().filter(|it| it.tasks.is_empty()).flat_map(|it| &it.endpoints);
+    let hosts = BTreeSet::from_iter(unmatched.filter(|it| it.is_of_mesos).map(|it| it.host.as_str()));
+    if hosts.iter().any(|host| proof.cluster.host(host).is_none()) {
+        return None;
+    }
+    let is_certain = |task: &Task| {
+        let agent = proof.cluster.agent(&task.host).filter(|host| host.has("net-modules"));
+        agent.is_some_and(|host| !hosts.contains(host.name.as_str()))
+            && task.began().and_then(|time| view.since(time)) >= Some(NEW)
+    };
+    let apps = few(BTreeSet::from_iter(tasks.filter(|(_, task)| is_certain(task)).map(|(app, _)| app)));
+    let seen = format!(
+        "tasks of {apps} use their agent's address in spite of `ipAddress`, so no network policy applies"
+    );
+    let remedy = "Run `apps restart` for these applications; their new tasks get their own addresses.";
+    (!apps.is_empty()).then(|| Finding::new(HELD, None, Level::Warned, seen).with_remedy(remedy))
 }
 
 /// The name under which Calico knows an agent that Mesos or Marathon lists.

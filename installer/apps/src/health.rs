@@ -69,8 +69,7 @@ fn containers_question(host: &ClusterHost, desired: &DesiredHost) -> Option<Ques
 /// If the failed check in `finding` may pass later without intervention, returns how long that can take after a change
 /// to the cluster. Returns `None` if waiting does not help, or if the check is not from this module.
 pub fn settles_within(finding: &Finding) -> Option<Duration> {
-    let name = finding.name.as_str();
-    ([TASKS, CONTAINERS, addresses::HELD].contains(&name) || name == APPLICATIONS && finding.fails())
+    ([TASKS, CONTAINERS, addresses::HELD, APPLICATIONS].contains(&finding.name.as_str()) && finding.fails())
         .then_some(SETTLES)
 }
 

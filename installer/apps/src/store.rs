@@ -24,6 +24,8 @@ pub(crate) struct Endpoint {
     pub(crate) address: Ipv4Addr,
     /// The name of the container's host.
     pub(crate) host: String,
+    /// Whether net-modules has created it, rather than Docker.
+    pub(crate) is_of_mesos: bool,
 }
 
 /// Builds the query that reads the Calico endpoints of all hosts from etcd. Returns `None` if `host` is not one of the
@@ -56,11 +58,15 @@ fn endpoints_among(values: Vec<(String, String)>) -> Vec<Endpoint> {
     let mut endpoints = Vec::new();
     for (key, value) in values {
         let parts: Vec<&str> = key.split('/').collect();
-        let [host, "workload", _, _, "endpoint", _] = parts[..] else { continue };
+        let [host, "workload", orchestrator, _, "endpoint", _] = parts[..] else { continue };
         let networks = facts::json_as::<Networks>(&value).into_iter().flat_map(|it| it.ipv4_nets);
         let addresses = networks.filter_map(|network| network.parse::<Ipv4Net>().ok());
-        endpoints
-            .extend(addresses.map(|network| Endpoint { address: network.addr(), host: host.to_owned() }));
+        let is_of_mesos = orchestrator == "mesos";
+        endpoints.extend(addresses.map(|it| Endpoint {
+            address: it.addr(),
+            host: host.to_owned(),
+            is_of_mesos,
+        }));
     }
     endpoints
 }

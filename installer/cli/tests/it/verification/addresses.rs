@@ -17,6 +17,11 @@ fn seen(tasks: &[Value], endpoints: &[(&str, &str)]) -> Vec<String> {
 }
 
 fn seen_with_name(announced: &str, tasks: &[Value], endpoints: &[(&str, &str)]) -> Vec<String> {
+    seen_of_app(announced, &json!({"id": "/web", "tasks": tasks}), endpoints)
+}
+
+fn seen_of_app(announced: &str, app: &Value, endpoints: &[(&str, &str)]) -> Vec<String> {
+    let tasks = app["tasks"].as_array().unwrap();
     let mut world = World::of(&format!("{MASTERS}vars.mesos_agent_hostname = '{announced}'"));
     let known = Vec::from_iter(tasks.iter().filter(|task| task["id"] != "web.ended"));
     let agents = json!([{"hostname": announced, "active": true}, {"hostname": "m1", "active": false}]);
@@ -25,7 +30,7 @@ fn seen_with_name(announced: &str, tasks: &[Value], endpoints: &[(&str, &str)]) 
         "/state",
         http(&json!({"elected_time": 1, "slaves": agents, "frameworks": [{"tasks": known}]})),
     );
-    world.says("m3", &Call::apps().path, http(&json!({"apps": [{"id": "/web", "tasks": tasks}]})));
+    world.says("m3", &Call::apps().path, http(&json!({"apps": [app]})));
     world.says("m3", "date +%s", text("59"));
     let node = |(id, (host, address)): (usize, &(&str, &str))| {
         let value = json!({"ipv4_nets": [format!("{address}/32")]}).to_string();
@@ -88,4 +93,22 @@ fn a_task_is_matched_with_its_endpoint_if_its_agent_announces_an_address() {
     let tasks = [task("web.1", "10.0.0.11", "192.168.0.1", 0)];
     assert!(seen_with_name("10.0.0.11", &tasks, &[("a1", "192.168.0.1")])[0].starts_with("Passed"));
     assert!(seen_with_name("10.0.0.11", &tasks, &[])[0].starts_with("Failed"));
+}
+
+#[test]
+fn a_task_that_has_asked_for_an_address_in_vain_is_a_warning() {
+    let warns = |task: Value, container: Value, endpoints: &[(&str, &str)]| {
+        let app = json!({"id": "/web", "ipAddress": {}, "container": container, "tasks": [task]});
+        seen_of_app("a1", &app, endpoints)
+            .concat()
+            .starts_with("Warned: tasks of /web use their agent's address")
+    };
+    let on_agent = |second| task("web.1", "a1", "10.0.0.11", second);
+    assert!(warns(on_agent(0), Value::Null, &[("m1", "192.168.0.1")]));
+    assert!(!warns(on_agent(58), Value::Null, &[]), "it has just started");
+    assert!(!warns(on_agent(0), json!({"docker": {}}), &[]), "net-modules ignores Docker tasks");
+    for host in ["a1", "a1.example.com"] {
+        assert!(!warns(on_agent(0), Value::Null, &[(host, "192.168.0.1")]), "the endpoint may be the task's");
+    }
+    assert!(!warns(task("web.1", "a1", "192.168.0.1", 0), Value::Null, &[("a1", "192.168.0.1")]));
 }
