@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::checks::{Input, Subject, at};
 use crate::plan::{HostPlan, Interruption};
-use crate::takeover::{Line, added_settings, differences, pool_lines};
+use crate::takeover::{Line, added_settings, differences, former_marathon_user, pool_lines};
 use config::resolve::Cluster;
 use facts::running::Program;
 use model::HostName;
@@ -52,8 +52,8 @@ impl Overview {
         let mut restarted_tasks = BTreeMap::new();
         for subject in used {
             let host = &subject.host.name;
-            let others = pool_change(input.cluster, subject).into_iter().chain(wrapper_change(subject));
-            for change in changes(input.cluster, subject).chain(others) {
+            let others = [pool_change(input.cluster, subject), wrapper_change(subject), user_change(subject)];
+            for change in changes(input.cluster, subject).chain(others.into_iter().flatten()) {
                 settings.entry(change).or_default().push(host.clone());
             }
             let Ok(plan) = subject.plan else { continue };
@@ -105,6 +105,17 @@ fn wrapper_change(subject: &Subject<'_>) -> Option<SettingChange> {
         setting: "docker".to_owned(),
         running: running.map(str::to_owned),
         planned: Some(planned.to_owned()),
+        keep: Vec::new(),
+        hosts: Vec::new(),
+    })
+}
+
+fn user_change(subject: &Subject<'_>) -> Option<SettingChange> {
+    Some(SettingChange {
+        program: Program::Marathon.to_string(),
+        setting: "user".to_owned(),
+        running: Some(former_marathon_user(subject.desired, subject.facts)?.to_owned()),
+        planned: Some("root".to_owned()),
         keep: Vec::new(),
         hosts: Vec::new(),
     })

@@ -513,6 +513,20 @@ fn hosts_of_one_kind_are_rendered_like_single_ones() {
 }
 
 #[test]
+fn equal_agents_each_get_their_own_full_name() {
+    let inventory = "cluster = { name = 't', release = '0.28', containerizers = ['mesos'] }
+        vars.host_domain = 'example.org'
+        hosts = [
+            { name = 'm.other.org', address = '10.0.0.1', roles = ['master'] },
+            { name = 'a{1..3}', address = '10.0.1.{1..3}', roles = ['agent'] },
+        ]";
+    let hosts = testkit::fixtures::rendered(inventory, &Data::built_in()).unwrap();
+    let first =
+        Vec::from_iter(hosts.iter().filter_map(|host| host.blocks.values().next()?.content.lines().next()));
+    assert_eq!([first[0], first[3]], ["10.0.0.1 m.other.org m", "10.0.1.3 a3.example.org a3"]);
+}
+
+#[test]
 fn only_two_agents_are_rendered_in_full_whatever_their_roles_and_routing() {
     for vars in ["", "ip_pool_ipip = true", "calico_bgp_peers = { '10.9.0.1' = 65001 }"] {
         let inventory = format!(

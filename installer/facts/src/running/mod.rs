@@ -25,6 +25,10 @@ use model::diagnostic::Explanation;
 pub struct Running {
     /// The kernel's host name.
     pub hostname: String,
+    /// What `hostname -f` appends to that name.
+    pub domain: Option<String>,
+    /// Whether the policy of iptables' FORWARD chain is DROP.
+    pub drops_forwarded: bool,
     /// The addresses of the host's interfaces.
     pub addresses: Vec<Ipv4Addr>,
     /// The first name of each address in a master's `/etc/hosts`.
@@ -49,6 +53,8 @@ pub struct Service {
     pub settings: Settings,
     /// The settings that the program reports, including its defaults.
     pub effective: Settings,
+    /// Known only for a Marathon that does not run as root.
+    pub user: Option<String>,
     /// Known only for Mesos and Docker.
     pub version: Option<model::Version>,
     /// Whether the program is a stub of the release `lab`.

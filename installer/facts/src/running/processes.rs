@@ -54,7 +54,10 @@ pub(super) fn parse(answer: &Answer) -> Result<Running, Explanation> {
         let mut words = line.split_whitespace();
         Some((words.next()?.parse().ok()?, words.next()?.parse().ok()?))
     };
+    let domain = host.text("canonical-name").strip_prefix(host.text("hostname"));
     let mut running = Running {
+        domain: domain.and_then(|rest| Some(format!("{:.253}", rest.strip_prefix('.')?))),
+        drops_forwarded: !host.text("forward-policy").is_empty(),
         names: host.text("hosts").lines().rev().filter_map(entry).collect(),
         hostname: format!("{:.253}", host.text("hostname")),
         addresses: host.text("addresses").lines().filter_map(address).collect(),
@@ -121,7 +124,8 @@ fn add_inherited(service: &mut Service, program: Program, process: &Items<'_>) {
     match program {
         // By default, tasks run as Marathon's own user. The tool's Marathon runs as root.
         Program::Marathon if !["", "root"].contains(&user) => {
-            service.settings.entry("mesos_user".to_owned()).or_insert_with(|| format!("{user:.32}"));
+            let user = service.user.insert(format!("{user:.32}"));
+            service.settings.entry("mesos_user".to_owned()).or_insert_with(|| user.clone());
         }
         Program::MesosMaster | Program::MesosAgent if open_files >= OPEN_FILES => {
             service.effective.insert("$ULIMIT".to_owned(), format!("-n {open_files}"));

@@ -42,7 +42,9 @@ connections() {
 }
 
 item hostname </proc/sys/kernel/hostname
+timeout 5 getent ahostsv4 "$(</proc/sys/kernel/hostname)" | awk 'NR == 1 { print $3 }' | item canonical-name
 item hosts </etc/hosts
+iptables-save | grep '^:FORWARD DROP' | item forward-policy
 systemctl show-environment | item environment
 ip -o -4 addr show | item addresses
 programs='(^|/)(mesos-(master|slave|agent)|etcd|dockerd(-current)?|marathon[^/]*)$|^(daemon|mesosphere\.marathon\.Main)$|^org\.apache\.zookeeper\.server\.'

@@ -51,5 +51,10 @@ pub(super) fn roles(host: &SiteHost, has_etcd: bool, calico_only: bool) -> Vec<&
         }
         _ => Some(program.role()),
     };
-    Program::ALL.into_iter().filter_map(role).collect()
+    let mut roles = Vec::from_iter(Program::ALL.into_iter().filter_map(role));
+    // A site that runs Calico has already opened the chain in its own way.
+    if roles.contains(&"agent") && host.running.drops_forwarded && !host.runs(Program::CalicoNode) {
+        roles.push("calico-forwarding");
+    }
+    roles
 }

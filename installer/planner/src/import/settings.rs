@@ -1,7 +1,7 @@
 //! Decides which running settings an import keeps, and reports those that it cannot.
 
 use super::site::SiteHost;
-use crate::takeover::{Difference, Line};
+use crate::takeover::{Difference, Line, quoted};
 use config::desired::DesiredHost;
 use config::resolve::ClusterHost;
 use config::roles::Catalogue;
@@ -20,7 +20,7 @@ const OF_SITE: [(Program, &str, &str); 7] = [
     (Program::MesosAgent, "docker", "docker"),
 ];
 
-/// The lines for the programs that `desired` takes over.
+/// The lines for the host, and for the programs that `desired` takes over.
 pub(super) fn kept(
     found: &SiteHost,
     host: &ClusterHost,
@@ -35,6 +35,7 @@ pub(super) fn kept(
     };
     let mut lines = Vec::from_iter(Difference::all(desired, &found.running).iter().filter_map(line));
     lines.extend(temporary_work_dirs(found, host).map(|_| Line::new("mesos_allow_tmp_work_dir", true)));
+    lines.extend(found.running.domain.iter().map(|domain| Line::new("host_domain", quoted(domain))));
     lines
 }
 
@@ -90,5 +91,9 @@ pub(super) fn warnings(found: &SiteHost, host: &ClusterHost, desired: &DesiredHo
         "Marathon has a password, which the tool needs for its requests: see docs/existing-clusters.md"
             .to_owned()
     });
-    lost.chain(password).chain(temporary).chain(other_units).collect()
+    let marathon = found.running.services.get(&Program::Marathon).filter(|_| host.has("marathon"));
+    let user = marathon.and_then(|service| service.user.as_ref()).map(|user| {
+        format!("Marathon runs as `{user}`, but the release's unit runs it as root; tasks keep their user")
+    });
+    lost.chain(password).chain(user).chain(temporary).chain(other_units).collect()
 }

@@ -123,6 +123,12 @@ impl<'a> Site<'a> {
         path.contains(&format!("/systemd/system/{}.d/", self.unit.name)) && path.ends_with(".conf")
     }
 
+    /// The drop-ins without a command line, which stay in effect.
+    fn lasting_drop_ins(&self) -> impl Iterator<Item = Directives> {
+        let drop_ins = self.files().filter(|(path, _)| self.is_drop_in(path));
+        drop_ins.map(|(_, text)| Directives::parse(text)).filter(|file| !file.has("ExecStart"))
+    }
+
     /// The units and drop-ins that have their own command line.
     fn unit_files(&self) -> Vec<Competitor<'a>> {
         let defines = |path: &HostPath| self.is_unit(path) || self.is_drop_in(path);
@@ -176,18 +182,24 @@ impl<'a> Site<'a> {
     }
 }
 
-/// The settings that come from drop-ins without a command line, which stay in effect.
+/// The settings that come from drop-ins that stay in effect.
 pub(crate) fn added_settings(desired: &DesiredHost, facts: &Facts) -> BTreeSet<(Program, String)> {
     let mut added = BTreeSet::new();
     for (program, unit) in taken_over(desired, facts) {
         let site = Site { desired, facts, program, unit, lost: Vec::new() };
-        let drop_ins =
-            site.files().filter(|(path, _)| site.is_drop_in(path)).map(|(_, text)| Directives::parse(text));
-        for file in drop_ins.filter(|file| !file.has("ExecStart")) {
+        for file in site.lasting_drop_ins() {
             added.extend(site.settings_of(file.variables()).into_iter().map(|setting| (program, setting)));
         }
     }
     added
+}
+
+/// The user that Marathon runs as, if the release's unit will run it as root instead.
+pub(crate) fn former_marathon_user<'a>(desired: &'a DesiredHost, facts: &'a Facts) -> Option<&'a str> {
+    let (program, unit) = taken_over(desired, facts).find(|(program, _)| *program == Program::Marathon)?;
+    let site = Site { desired, facts, program, unit, lost: Vec::new() };
+    let is_kept = !site.replaces_package() || site.lasting_drop_ins().any(|file| file.has("User"));
+    facts.running.services.get(&program)?.user.as_deref().filter(|_| !is_kept)
 }
 
 /// Whether the settings in Marathon's environment file have been compared by value.

@@ -8,7 +8,9 @@ mod planned;
 mod values;
 
 pub use competing::site_files;
-pub(crate) use competing::{Competitor, added_settings, compares_marathon, competitors, flag_file};
+pub(crate) use competing::{
+    Competitor, added_settings, compares_marathon, competitors, flag_file, former_marathon_user,
+};
 pub use difference::{Difference, differences, keeps};
 pub(crate) use lines::{Line, pool_lines, quoted};
 pub(crate) use values::NETWORK_ISOLATOR;

@@ -38,6 +38,10 @@ fn calico_is_added_beside_mesos_and_removed_again() {
         assert!(plan.contains(part), "{part}: {plan:.3000}");
     }
 
+    // A takeover would pass its checks too, in spite of Docker's forward policy.
+    site.run(&format!("calico-mesos-install init --import root@{master} >whole.toml"));
+    site.run("grep -q calico-forwarding whole.toml && calico-mesos-install plan whole.toml >plan.txt");
+
     site.follow("--calico-only");
     site.run("calico-mesos-install plan inventory.toml --detailed-exitcode");
     assert_eq!(site.on_agents("docker info --format '{{.Labels}}'"), ["[site=prod]"; 2]);
@@ -65,8 +69,11 @@ fn one_agent_is_taken_over_and_returned_and_then_the_cluster_is_taken_over_and_s
 #[test]
 fn three_masters_are_taken_over() {
     let site = Site::install("existing-three", "calico", 3);
+    site.on_agents(r#"sed -i "s/ $HOSTNAME\$/ $HOSTNAME.example.org&/" /etc/hosts"#);
     site.follow("101 >inventory.toml");
     site.take_over();
+    let names = site.on_agents("getent ahostsv4 $HOSTNAME | awk 'NR == 1 { print $3 }'");
+    assert_eq!(names, ["agent-1.example.org", "agent-2.example.org"]);
 }
 
 /// The hand-made cluster, and an operator's home directory with SSH access to it.

@@ -80,10 +80,11 @@ pub(crate) fn roles(data: &Data) -> String {
                 .collect(),
         );
         list("packages", role.packages.iter().map(|package| code(&package.value)).collect());
-        list(
-            "files",
-            role.files.iter().map(|f| format!("`{}`{}", f.path.value, only(&f.containerizer))).collect(),
+        let mut files = Vec::from_iter(
+            role.files.iter().map(|f| format!("`{}`{}", f.path.value, only(&f.containerizer))),
         );
+        files.dedup();
+        list("files", files);
         list(
             "units",
             role.units.iter().map(|u| format!("`{}`{}", u.name.value, only(&u.containerizer))).collect(),

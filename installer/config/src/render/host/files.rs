@@ -122,6 +122,7 @@ impl<'a> Work<'_, 'a> {
             .and_modify(|block| block.content = format!("{}{content}", block.content).into())
             .or_insert_with(|| ManagedBlock { content: content.clone(), roles: Vec::new() });
         block.roles.push(role.name.clone());
+        block.roles.dedup();
     }
 
     fn install(

@@ -124,7 +124,7 @@ impl<'a> Work<'_, 'a> {
             let Own::File { role, file, path, item, is_empty } = own else { continue };
             let template = self.templates.get(&file.template)?;
             let content = self.content(role, file, template, path, *item).ok()?;
-            if content.is_empty() != *is_empty || file.is_block() {
+            if content.is_empty() != *is_empty || file.is_block() && !is_empty {
                 return None;
             }
             if !is_empty {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{MASTER, imported, read, site};
+use super::{Edits, MASTER, imported, read, site};
 use data::Data;
 use facts::running::Program;
 use planner::import::{Options, SiteHost, import};
@@ -98,6 +98,8 @@ fn the_user_of_tasks_a_limit_from_the_unit_and_a_registry_in_tmp_are_kept() {
     {
         assert!(text.contains(&format!("{line}\n")), "{line}: {text}");
     }
+    assert!(text.contains("# Warning: master-1: Marathon runs as `apps`"), "{text}");
+    assert!(!imported(&site(&edits), true).text.contains("Marathon runs as"));
 }
 
 #[test]
@@ -168,4 +170,34 @@ fn the_network_isolator_is_left_to_its_role() {
     let text =
         imported(&site(&[("posix/mem", "posix/mem,com_mesosphere_mesos_NetworkIsolator")]), false).text;
     assert!(text.contains("posix/mem") && !text.contains("NetworkIsolator"), "{text}");
+}
+
+#[test]
+fn each_host_keeps_its_fully_qualified_name() {
+    let edits = [
+        (r#""master-1"],"#, r#""master-1"], ["canonical-name", "master-1.example.org"],"#),
+        (r#""agent-1"],"#, r#""agent-1"], ["canonical-name", "agent-1.lab.example.org"],"#),
+        (r#""agent-2"],"#, r#""agent-2"], ["canonical-name", "agent-20.example.org"],"#),
+    ];
+    for calico_only in [false, true] {
+        let text = imported(&site(&edits), calico_only).text;
+        let hosts = testkit::fixtures::rendered(&text, &Data::built_in()).unwrap();
+        let blocks = hosts.iter().flat_map(|host| host.blocks.values());
+        assert_eq!(
+            Vec::from_iter(blocks.filter_map(|block| block.content.lines().next())),
+            [
+                "10.0.0.1 master-1.example.org master-1",
+                "10.0.0.11 agent-1.lab.example.org agent-1",
+                "10.0.0.1 master-1"
+            ]
+        );
+    }
+}
+
+#[test]
+fn an_agent_that_gets_calico_is_exempted_from_dockers_forward_policy() {
+    let drops = (r#"["addresses","#, r#"["forward-policy", ":FORWARD DROP [0:0]"], ["addresses","#);
+    let without_calico = ("Running", "Stopped");
+    let count = |edits: Edits<'_>| imported(&site(edits), false).text.matches("calico-forwarding").count();
+    assert_eq!([count(&[drops, without_calico]), count(&[drops]), count(&[without_calico])], [2, 0, 0]);
 }

@@ -55,6 +55,18 @@ fn problems(input: &Input<'_>, check: &str) -> String {
     problems.map(|it| format!("{:?}: {} | {}\n", it.level, it.seen, it.remedy.unwrap())).collect()
 }
 
+fn add_file(facts: &mut Facts, path: &str, text: &str) {
+    let file = facts::FileFacts {
+        digest: Some(model::Digest::of(text)),
+        owner: "root".to_owned(),
+        group: "root".to_owned(),
+        mode: model::Mode::PUBLIC,
+        kind: "regular file".to_owned(),
+        content: Some(text.into()),
+    };
+    facts.files.insert(path.parse().unwrap(), file.into());
+}
+
 const NOBODY: (&str, &str) = ("[vars]", "[vars]\nmarathon_options.mesos_user = \"nobody\"");
 
 #[test]
@@ -153,15 +165,7 @@ fn a_plan_hides_the_sites_passwords_and_omits_a_proxy_that_stays() {
             ("/etc/mesos/zk", "zk://ops:hunter2@localhost:2181/mesos\n"),
             ("/etc/systemd/system/docker.service.d/proxy.conf", "Environment=HTTP_PROXY=proxy\n"),
         ] {
-            let file = facts::FileFacts {
-                digest: Some(model::Digest::of(text)),
-                owner: "root".to_owned(),
-                group: "root".to_owned(),
-                mode: model::Mode::PUBLIC,
-                kind: "regular file".to_owned(),
-                content: Some(text.into()),
-            };
-            facts.files.insert(path.parse().unwrap(), file.into());
+            add_file(facts, path, text);
         }
         let docker = Arc::make_mut(&mut facts.running).services.get_mut(&Program::Docker).unwrap();
         docker.settings.extend(["$HTTP_PROXY", "$DROPPED"].map(|name| (name.to_owned(), "proxy".to_owned())));
@@ -217,4 +221,23 @@ fn a_backup_omits_an_etcd_that_the_takeover_adds_but_not_an_erased_one() {
     assert!(planned(&[], |facts| facts.units.retain(|unit, _| unit.as_str() != "etcd.service"), omits_etcd));
     assert!(!planned(&[], |facts| facts.units.clear(), omits_etcd));
     assert!(!planned(&[], |_| {}, omits_etcd));
+}
+
+#[test]
+fn marathons_move_to_root_is_listed_unless_a_drop_in_keeps_its_user() {
+    fn set_user(facts: &mut Facts) {
+        if let Some(marathon) = Arc::make_mut(&mut facts.running).services.get_mut(&Program::Marathon) {
+            marathon.user = Some("apps".to_owned());
+        }
+    }
+    let with_drop_in = |facts: &mut Facts| {
+        set_user(facts);
+        add_file(facts, "/etc/systemd/system/marathon.service.d/user.conf", "User=apps\n");
+    };
+    let row = |input: &Input<'_>| {
+        let row = Overview::of(input)?.settings.into_iter().find(|row| row.setting == "user")?;
+        Some(format!("{} {} {}", row.program, row.running?, row.planned?))
+    };
+    assert_eq!(planned(&[], set_user, row).unwrap(), "marathon apps root");
+    assert_eq!([planned(&[], with_drop_in, row), planned(&[], |_| {}, row)], [None, None]);
 }
