@@ -223,6 +223,8 @@ fn every_program_that_scripts_call_comes_with_a_package_or_is_checked() {
     }
     // For backups, the tool takes Python on a host without it.
     own.commands.remove("tar");
+    // The import looks for a forward policy of iptables, which a host without the program does not have.
+    own.commands.remove("iptables-save");
     let (mut unchecked, mut all) = (BTreeMap::new(), BTreeSet::new());
     for host in hosts().iter().filter(|host| ["m1", "a1", "a2"].contains(&host.host.as_str())) {
         let mut calls = Calls::default();
