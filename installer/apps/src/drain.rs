@@ -124,6 +124,8 @@ struct Load {
     /// Whether the master considers the agent active. If the agent is disconnected, its tasks are not counted as
     /// keeping their applications available.
     is_active: bool,
+    /// Whether the master lists another agent as inactive, as it does while that agent restarts.
+    lacks_agent: bool,
     /// The Marathon applications that the agent's tasks belong to. Tasks of other frameworks are not included;
     /// relaunching them is left to those frameworks.
     apps: Vec<App>,
@@ -285,6 +287,7 @@ impl Move {
         Ok(Load {
             tasks,
             is_active: own.iter().any(|agent| agent.active),
+            lacks_agent: others.iter().any(|agent| !agent.active),
             apps,
             pinned,
             resident,

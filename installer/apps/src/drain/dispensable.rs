@@ -50,6 +50,10 @@ impl Move {
             gathered.retain(|app| self.others_can_start(app));
             let mut awaited = resident::awaited(&load);
             awaited.extend(load.needing(Need::Wait, is_early).into_iter().map(|app| app.id.as_str()));
+            // A reset has no health checks, so the agent before this one may still be restarting.
+            if self.resets && is_early && load.lacks_agent {
+                awaited.extend(load.needing(Need::Capacity, is_early).into_iter().map(|app| app.id.as_str()));
+            }
             if gathered.is_empty() && awaited.is_empty() {
                 return Ok(load);
             }

@@ -59,7 +59,8 @@ impl Move {
         };
         let pinned = apps.iter().filter_map(obstacle).collect();
         let is_active = agents.iter().any(|agent| self.is(agent) && agent.active);
-        Ok(Load { tasks, is_active, apps, pinned, resident: Vec::new(), stays: true })
+        let lacks_agent = agents.iter().any(|agent| !self.is(agent) && !agent.active);
+        Ok(Load { tasks, is_active, lacks_agent, apps, pinned, resident: Vec::new(), stays: true })
     }
 
     /// Waits until Marathon has replaced the tasks that died with Docker.

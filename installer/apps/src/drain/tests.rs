@@ -29,6 +29,8 @@ struct Cluster {
     interrupted_after: usize,
     /// The time until which Marathon rejects changes that are not forced.
     locked_until: Duration,
+    /// The time until which the master lists the last agent as inactive.
+    inactive_until: Duration,
     /// A log of the commands and the mutating requests.
     done: Vec<String>,
     /// The application's number of instances in each version. If it is empty, `app` has them, and Marathon has no history.
@@ -46,6 +48,7 @@ impl Cluster {
             others: Vec::new(),
             interrupted_after: usize::MAX,
             locked_until: Duration::ZERO,
+            inactive_until: Duration::ZERO,
             done: Vec::new(),
             history: Vec::new(),
             is_invalid: false,
@@ -115,7 +118,11 @@ impl Services for Cluster {
         match question {
             Question::Script(list) => Answer::Bytes(list.clone().into_bytes()),
             Question::Http(request) if request.port == 5050 => {
-                http(&json!({"elected_time": 1, "slaves": self.agents}))
+                let mut agents = self.agents.clone();
+                if self.fake.elapsed < self.inactive_until {
+                    agents.last_mut().unwrap()["active"] = json!(false);
+                }
+                http(&json!({"elected_time": 1, "slaves": agents}))
             }
             Question::Http(request) if request.method == "GET" => self.get(&request.path),
             Question::Http(request)

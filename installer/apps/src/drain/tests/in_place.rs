@@ -119,3 +119,13 @@ fn a_reset_spreads_only_the_applications_that_can_move() {
     let view = drain.view(&mut with_data).unwrap();
     assert!(message(drain.dry_run(&mut with_data, &view)).contains("persistent volume"));
 }
+
+#[test]
+fn a_reset_waits_for_a_restarting_agent_but_not_for_a_dead_one() {
+    let drain = BeforeReset(Move { resets: true, ..before_docker(Departure::Never) });
+    for (inactive_until, is_spread) in [(Duration::from_secs(5), true), (Duration::MAX, false)] {
+        let mut cluster = Cluster { inactive_until, ..cluster(&gathered(), pinned()) };
+        assert_eq!(drain.run(&mut cluster, &Drains::default()), Ok(()));
+        assert_eq!(cluster.done.iter().any(|change| change == STOPS), is_spread);
+    }
+}
