@@ -48,6 +48,7 @@ fn calico_is_added_beside_mesos_and_removed_again() {
 
     site.follow("reset inventory.toml --yes");
     assert_eq!(site.on_agents(AGENT_SETUP), setup);
+    assert_eq!(site.on_agents("find /run/docker -name calico.sock"), ["", ""]);
     assert_eq!(site.lab.on("master-1", MASTER_SERVICES), services);
 }
 

@@ -130,6 +130,27 @@ fn only_the_address_of_an_exited_docker_task_is_released() {
 
 #[test]
 #[ignore = "needs root and etcd"]
+fn the_socket_of_dockers_driver_is_deleted_only_if_nothing_listens() {
+    let host = agent("");
+    let unit = host.desired().units.iter().find(|unit| unit.name.as_str() == "calico-libnetwork.service");
+    let sockets_after_cleanup = || {
+        host.sh(unit.unwrap().cleanup.as_ref().unwrap());
+        host.sh("ls /run/docker/plugins")
+    };
+    host.sh("mkdir -p /run/docker/plugins
+        HOSTNAME=a1 ETCD_AUTHORITY=127.0.0.1:379 calico_libnetwork >/var/log/driver 2>&1 &
+        echo $! >/run/driver.pid");
+    host.wait_for("[[ $(ss -lx) == *calico.sock* ]]");
+    assert_eq!(sockets_after_cleanup(), "calico.sock");
+
+    host.sh("kill -KILL $(cat /run/driver.pid)");
+    host.wait_for("[[ $(ss -lx) != *calico.sock* ]]");
+    assert_eq!(sockets_after_cleanup(), "");
+    assert_eq!(sockets_after_cleanup(), "");
+}
+
+#[test]
+#[ignore = "needs root and etcd"]
 fn after_a_restore_docker_forgets_only_the_exited_task() {
     let host = agent("");
     add_tasks(&host, "libnetwork");
