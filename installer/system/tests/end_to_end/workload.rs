@@ -25,7 +25,7 @@ docker tag busybox nginx && docker tag busybox calico/star:v0.5.0"#;
 
 /// Prints the ids of the tasks that have a process on the host. Mesos' health checker does not count: it outlives a Docker container
 /// that ends by itself, until its grace period is over.
-const TASK_IDS: &str = r"grep -Lsx mesos-health-ch /proc/[0-9]*/comm | sed 's/comm$/environ/' |
+pub(crate) const TASK_IDS: &str = r"grep -Lsx mesos-health-ch /proc/[0-9]*/comm | sed 's/comm$/environ/' |
 xargs grep -hsaz ^MESOS_TASK_ID= | tr '\0' '\n' | cut -d = -f 2";
 
 impl Lab {

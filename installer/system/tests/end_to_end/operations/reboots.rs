@@ -7,6 +7,7 @@ use std::time::Duration;
 use serde_json::json;
 
 use crate::harness::Lab;
+use crate::workload::TASK_IDS;
 use testkit::eventually::{LIMIT, eventually, so};
 
 const HOSTS: [&str; 5] = ["master-1", "master-2", "master-3", "agent-1", "agent-2"];
@@ -44,10 +45,10 @@ pub(crate) fn an_application_answers_throughout(lab: &mut Lab) {
     eventually("the application", LIMIT, || so(answers(&agents), "no answer"));
     let boots = HOSTS.map(|host| boot(lab, host));
 
-    let patch = "! grep -qsaz ^MESOS_TASK_ID= /proc/[0-9]*/environ && cat /proc/sys/kernel/random/boot_id >/root/patched";
+    let patch = format!("! {TASK_IDS} | grep . && cat /proc/sys/kernel/random/boot_id >/root/patched");
     let mut unanswered = 0;
     let run = std::thread::scope(|scope| {
-        let run = scope.spawn(|| lab.run("reboot", &["--yes", "--run", patch]));
+        let run = scope.spawn(|| lab.run("reboot", &["--yes", "--run", &patch]));
         eventually("the end of the reboots", LIMIT * 10, || {
             unanswered += usize::from(!answers(&agents));
             so(run.is_finished(), ())
