@@ -27,6 +27,7 @@ UNITS = {"master": ["zookeeper", "etcd", "mesos-master", "marathon"], "agent": [
 ERASE = "systemctl stop marathon mesos-master etcd zookeeper && rm -rf /var/lib/etcd/* /var/lib/zookeeper /var/lib/mesos"
 # Each command's approximate duration in seconds, within which it is killed.
 DURATIONS = {"apply": 25, "reboot": 25, "apps launch": 12, "apps recover": 15, "backup": 4, "restore": 40}
+LEAK = re.compile(r"`apply` would: set leaked-addresses to `none` because it is `[^`]*`")
 
 
 def findings(said: str, name: str) -> list[dict[str, str]]:
@@ -242,6 +243,12 @@ def follow_volume_advice(events: Events, said: str) -> bool:
     return bool(advice)
 
 
+def has_only_leaks(said: str) -> bool:
+    """Whether the only drift is addresses of exited tasks. net-modules leaks those of tasks that have outlived a restart of their agent."""
+    drift = findings(said, "no-drift")
+    return bool(drift) and all(LEAK.fullmatch(found["seen"]) for found in drift)
+
+
 def settle(events: Events, is_fault: bool) -> None:
     """Follows the tool's advice until the shop is whole and `verify` passes."""
     shop, deadline = events.shop, time.time() + (RECOVERY if is_fault else 60)
@@ -255,10 +262,10 @@ def settle(events: Events, is_fault: bool) -> None:
         time.sleep(1)
     shop.check_disks()
     status, said = shop.run("verify")
-    if status != 0 and is_fault:
+    if status != 0 and (is_fault or has_only_leaks(said)):
         # The one command of the manual: it waits for the services, and releases the addresses of exited tasks.
         shop.must("apply", "--yes")
-        events.notes.append("`apply`")
+        events.notes.append("`apply`" if is_fault else "`apply` for a leaked address")
         status, said = shop.run("verify")
     # A command must announce a loss before it begins, so a later warning does not excuse one.
     for name in DATABASES.keys() - events.abandoned if not is_fault else []:
