@@ -203,6 +203,14 @@ fn a_limited_run_does_not_cut_off_a_peer() {
 }
 
 #[test]
+fn a_limited_run_does_not_cut_off_an_agent_that_remains_a_node() {
+    let mut site = Site::new(FIREWALL, AGENT).edited(FIREWALL, Some("['calico-node']")).reporting("none");
+    site.desired.pop();
+    site.fail_probes(&[], "");
+    site.assert_refuses("a2 still runs");
+}
+
+#[test]
 fn a_new_firewall_must_admit_agents_and_nodes_of_others() {
     let site = Site::new("", DELETED).edited(FIREWALL, DELETED).reporting("none").with(LISTED);
     let site = site.with_fact("mesos_master_left_agents", "x (10.0.0.12)");

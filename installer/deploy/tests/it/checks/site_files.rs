@@ -141,6 +141,15 @@ fn reproduced_files_are_set_aside_and_additive_ones_stay() {
 }
 
 #[test]
+fn a_file_is_no_longer_set_aside_once_a_role_writes_it() {
+    let mut site = Site::new(KEPT, "");
+    site.begin();
+    let files = &mut site.bench.desired[1].files;
+    files.insert(DROP_IN.parse().unwrap(), files.values().next().unwrap().clone());
+    assert_eq!(actions(&site.plan(), "set aside"), [format!("set aside {RESOURCES}")]);
+}
+
+#[test]
 fn a_file_that_is_not_reproduced_excludes_only_a_new_host() {
     let mut site = Site::new("", "");
     site.running.services.extend([service(Program::CalicoNode, "", "AS=64999")]);
@@ -244,6 +253,16 @@ fn an_agent_keeps_its_id_unless_a_value_changes() {
     assert!(actions(&Site::new(&cpus, "--resources=ports:[30000-32000];cpus:2.0").plan(), NEW_ID).is_empty());
     let moved = Site::new("", "");
     assert_eq!(plan::threat(&moved.plan(), &moved.bench.desired[1]), Some(Threat::Left));
+}
+
+#[test]
+fn an_interrupted_takeover_still_renews_the_id_for_a_dropped_flag() {
+    let mut site = Site::new(KEPT, "--attributes=rack:b");
+    let running = site.running.clone();
+    site.begin();
+    site.running = running;
+    site.host.pending.insert("mesos-slave.service".parse().unwrap());
+    assert_eq!(actions(&site.plan(), NEW_ID), [NEW_ID]);
 }
 
 #[test]

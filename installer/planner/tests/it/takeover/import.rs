@@ -166,6 +166,16 @@ fn zookeepers_own_peer_ports_are_read() {
 }
 
 #[test]
+fn etcds_own_port_and_log_directory_are_kept() {
+    let own = r"ETCD_WAL_DIR=/srv/log/wal\u0000ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:4001";
+    let text = imported(&site(&[("ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379", own)]), false).text;
+    assert!(
+        text.contains("etcd_client_port = 4001") && text.contains(r#"etcd_wal_dir = "/srv/log""#),
+        "{text}"
+    );
+}
+
+#[test]
 fn the_network_isolator_is_left_to_its_role() {
     let text =
         imported(&site(&[("posix/mem", "posix/mem,com_mesosphere_mesos_NetworkIsolator")]), false).text;

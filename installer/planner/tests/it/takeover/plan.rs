@@ -17,12 +17,22 @@ static INVENTORY: LazyLock<String> = LazyLock::new(|| imported(&site(&[]), false
 
 /// Plans the imported inventory with `edits`, after `change` to each host's facts.
 fn planned<T>(edits: Edits<'_>, change: fn(&mut Facts), inspect: impl Fn(&Input<'_>) -> T) -> T {
+    planned_on(&[], edits, change, inspect)
+}
+
+/// The same, for recordings with the edits `recorded`.
+fn planned_on<T>(
+    recorded: Edits<'_>,
+    edits: Edits<'_>,
+    change: fn(&mut Facts),
+    inspect: impl Fn(&Input<'_>) -> T,
+) -> T {
     let (text, data) = (edited(&INVENTORY, edits), Data::built_in());
     let (cluster, _) = testkit::fixtures::resolve(&text, &data);
     let desired = testkit::fixtures::rendered(&text, &data).unwrap();
     let packages = testkit::fixtures::packages(&desired);
     let facts = HOSTS.map(|recording| {
-        let running = read(recording);
+        let running = read(&edited(recording, recorded));
         let unit = |program: &Program| (program.unit().parse().unwrap(), UnitFacts::running());
         let units = running.services.keys().map(unit).collect();
         let mut facts = Facts { units, running: Arc::new(running), ..Facts::of_bare_host() };
@@ -39,7 +49,7 @@ fn planned<T>(edits: Edits<'_>, change: fn(&mut Facts), inspect: impl Fn(&Input<
         answers: None,
     });
     let (surroundings, master) =
-        (Surroundings::new(&cluster, &[].into()), serde_json::from_str(MASTER).unwrap());
+        (Surroundings::new(&cluster, &[].into()), serde_json::from_str(&edited(MASTER, recorded)).unwrap());
     let answers = subjects.map(|subject| {
         Vec::from_iter(
             surroundings.questions(&subject).iter().map(|asked| (asked.clone(), answer(&master, asked))),
@@ -117,6 +127,36 @@ fn a_change_that_stops_an_application_is_refused() {
         ("marathon_options.mesos_role", "#"),
     ];
     insta::assert_snapshot!(planned(&edits, |_| {}, |input| problems(input, "takeover")));
+}
+
+#[test]
+fn an_agent_keeps_the_ports_that_an_application_requires() {
+    let fixed = [(
+        r#""id": "/pinned","#,
+        r#""id": "/pinned", "requirePorts": true, "portDefinitions": [{"port": 30500}],"#,
+    )];
+    let found =
+        |range| planned_on(&fixed, &[("[30000-32000]", range)], |_| {}, |it| problems(it, "takeover"));
+    assert_eq!(found("[30000-31000]"), "");
+    let refusal = found("[31000-32000]");
+    assert!(refusal.starts_with("Failed") && refusal.contains("/pinned"), "{refusal}");
+}
+
+#[test]
+fn an_agent_keeps_the_isolator_that_an_application_uses() {
+    let isolated = [
+        ("posix/cpu,posix/mem", "posix/cpu,com_mesosphere_mesos_NetworkIsolator"),
+        (r#""container": null, "ipAddress": null"#, r#""container": null, "ipAddress": {}"#),
+    ];
+    let isolate = |facts: &mut Facts| {
+        if let Some(agent) = Arc::make_mut(&mut facts.running).services.get_mut(&Program::MesosAgent) {
+            agent.settings.insert("isolation".to_owned(), agent.effective["isolation"].clone());
+        }
+    };
+    let found = |edits: Edits<'_>| planned_on(&isolated, edits, isolate, |it| problems(it, "takeover"));
+    assert_eq!(found(&[(r#"containerizers = ["docker"]"#, r#"containerizers = ["docker", "mesos"]"#)]), "");
+    let refusal = found(&[]);
+    assert!(refusal.starts_with("Failed") && refusal.contains("/worker"), "{refusal}");
 }
 
 #[test]
