@@ -244,9 +244,10 @@ def follow_volume_advice(events: Events, said: str) -> bool:
 
 
 def has_only_leaks(said: str) -> bool:
-    """Whether the only drift is addresses of exited tasks. net-modules leaks those of tasks that have outlived a restart of their agent."""
-    drift = findings(said, "no-drift")
-    return bool(drift) and all(LEAK.fullmatch(found["seen"]) for found in drift)
+    """Whether `verify` fails only for leaked addresses. net-modules leaks the address of a task that outlives a restart of its agent."""
+    events = [json.loads(line) for line in said.splitlines() if line.startswith("{")]
+    failed = [event for event in events if event["type"] == "check" and not event["ok"] and event["level"] != "warned"]
+    return bool(failed) and all(LEAK.fullmatch(event["seen"]) for event in failed)
 
 
 def settle(events: Events, is_fault: bool) -> None:
