@@ -20,7 +20,7 @@ fn planned<T>(edits: Edits<'_>, change: fn(&mut Facts), inspect: impl Fn(&Input<
     planned_on(&[], edits, change, inspect)
 }
 
-/// The same, for recordings with the edits `recorded`.
+/// Like `planned`, after applying `recorded` to the hosts' recorded responses.
 fn planned_on<T>(
     recorded: Edits<'_>,
     edits: Edits<'_>,
