@@ -14,3 +14,7 @@ pub mod eventually;
 pub mod fixtures;
 pub mod fuzz;
 pub mod page;
+
+/// Test programs use the tool's allocator, which is faster than the C library's.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
