@@ -208,9 +208,8 @@ units=''
 if [ -n "$all_unit" ] && command -v systemctl >/dev/null; then
     first /proc/uptime
     record uptime "${first%%.*}"
-    units=$(exec systemctl show -p Id,MainPID,LoadState,ActiveState,SubState,UnitFileState,NeedDaemonReload \
-        -p InactiveExitTimestampMonotonic,ActiveEnterTimestampMonotonic -- $all_unit 2>/dev/null)
-    records=$records$units$newline$newline
+    read_units $all_unit
+    records=$records$units
 fi
 
 flush

@@ -344,17 +344,78 @@ mod tests {
     }
 
     fn ask_this_machine(query: &FactsQuery) -> Facts {
+        ask_with(query, &[]).unwrap()
+    }
+
+    /// Runs the query on this machine, with these shell scripts in place of programs. An error is the script's message.
+    fn ask_with(query: &FactsQuery, stubs: &[(&str, &str)]) -> Result<Facts, String> {
+        let directory = tempfile::tempdir().unwrap();
+        for (name, script) in stubs {
+            // Another thread's child could inherit a descriptor of this process, and make the program "busy".
+            let write = r#"printf '#!/bin/sh\n%s\n' "$1" >"$0" && chmod +x "$0""#;
+            let path = directory.path().join(name);
+            assert!(Command::new("sh").args(["-c", write]).arg(path).arg(script).status().unwrap().success());
+        }
         let nonce = Nonce::new(1);
         let command = query.command(&nonce);
         let mut child = Command::new(&command.words()[0])
             .args(&command.words()[1..])
+            .env("PATH", format!("{}:{}", directory.path().display(), std::env::var("PATH").unwrap()))
             .stdin(std::process::Stdio::piped())
             .stdout(std::process::Stdio::piped())
+            .stderr(std::process::Stdio::piped())
             .spawn()
             .unwrap();
         std::io::Write::write_all(&mut child.stdin.take().unwrap(), command.input()).unwrap();
         let output = child.wait_with_output().unwrap();
-        parse(query, &nonce, &String::from_utf8(output.stdout).unwrap()).unwrap()
+        if !output.status.success() {
+            return Err(String::from_utf8(output.stderr).unwrap());
+        }
+        Ok(parse(query, &nonce, &String::from_utf8(output.stdout).unwrap()).unwrap())
+    }
+
+    /// `systemctl show` of Enterprise Linux 7, which exits silently after the first unit that lacks a requested property.
+    const SYSTEMCTL_219: &str = r#"
+        asked=$*
+        until [ "$1" = -- ]; do shift; done
+        shift
+        for unit; do
+            printf '%bId=%s\nLoadState=loaded\nActiveState=active\n' "${separator-}" "$unit"
+            separator='\n'
+            case $asked:$unit in *MainPID*:*.service) echo MainPID=7 ;; *MainPID*) exit 1 ;; esac
+        done"#;
+
+    fn query_of_units(units: &[&str]) -> FactsQuery {
+        FactsQuery {
+            units: units.iter().map(|name| name.parse().unwrap()).collect(),
+            ..FactsQuery::default()
+        }
+    }
+
+    #[test]
+    fn units_after_a_path_unit_are_read_on_systemd_219() {
+        let names = ["a.service", "b.path", "c.service", "d.timer", "e.socket"];
+        let mut query = query_of_units(&names);
+        let script = "case $UNITS in *Id=c.service*MainPID=7*) echo yes ;; esac";
+        query.facts =
+            vec![HostFact { name: "pid".parse().unwrap(), script: script.into(), kind: FactKind::Text }];
+        let facts = ask_with(&query, &[("systemctl", SYSTEMCTL_219)]).unwrap();
+        let active = facts.units.iter().filter(|(_, unit)| unit.active == "active");
+        assert_eq!(active.map(|(name, _)| name.as_str()).collect::<Vec<_>>(), names);
+        assert_eq!(facts.values["pid"], "yes");
+    }
+
+    #[test]
+    fn a_unit_without_an_answer_is_an_error() {
+        let query = query_of_units(&["a.service", "b.service"]);
+        for (systemctl, missing) in [
+            ("echo Id=a.service", "b.service"),
+            ("echo Id=a.service; exit 1", "b.service"),
+            (r"printf 'Id=a.service\n\nId=b.service\n'; exit 1", "all units"),
+        ] {
+            let error = ask_with(&query, &[("systemctl", systemctl)]).unwrap_err();
+            assert_eq!(error, format!("systemd did not report the state of {missing}\n"));
+        }
     }
 
     fn setting(name: &str, read: &str) -> Setting {

@@ -17,11 +17,22 @@ const ENVIRONMENT: &str = include_str!("environment.sh");
 const MOUNTS: &str = include_str!("mounts.sh");
 const SYSTEM_SCRIPT: &str = include_str!("system.sh");
 const RECEIPT_SCRIPT: &str = include_str!("receipt.sh");
+const UNITS: &str = include_str!("units.sh");
 const GATHER: &str = include_str!("gather.sh");
 
 /// The complete shell script that gathers a host's state: `gather.sh` and the helper functions that it calls.
 static SCRIPT: LazyLock<String> = LazyLock::new(|| {
-    joined([records::SCRIPT, RECEIPT_SCRIPT, ZONE_SCRIPT, SYSTEM_SCRIPT, ENVIRONMENT, MOUNTS, HOLD, GATHER])
+    joined([
+        records::SCRIPT,
+        RECEIPT_SCRIPT,
+        ZONE_SCRIPT,
+        SYSTEM_SCRIPT,
+        ENVIRONMENT,
+        MOUNTS,
+        UNITS,
+        HOLD,
+        GATHER,
+    ])
 });
 
 /// The operating system's units that the checks need.

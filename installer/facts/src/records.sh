@@ -35,5 +35,11 @@ first() {
     IFS= read -r first 2>/dev/null <"$1"
 }
 
+# fail MESSAGE: exits without the end marker, so that the tool uses none of the records.
+fail() {
+    printf '%s\n' "$1" >&2
+    exit 1
+}
+
 # end: prints the remaining records and the end marker.
 end() { printf '%send\t%s\t%s\n' "$records" "$nonce" "$(date +%s)"; }
