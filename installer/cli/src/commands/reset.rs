@@ -2,6 +2,7 @@
 
 use super::{Common, Exit, Failure};
 use crate::support::change::{Change, change};
+use crate::support::checks::CheckArgs;
 use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
 use deploy::mission::Reset;
@@ -17,11 +18,14 @@ pub struct Args {
     /// Also delete the services' data: the data directories that the roles declare.
     #[arg(long)]
     purge_data: bool,
+    #[command(flatten)]
+    checks: CheckArgs,
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let prepared = Prepared::load_for_inspection(common, &args.hosts)?;
-    let how = Change { command: "reset", yes: args.yes, ..Change::default() };
+    let skip = args.checks.skipped(&prepared.cluster.roles)?;
+    let how = Change { command: "reset", yes: args.yes, skip, ..Change::default() };
     let cluster = &prepared.cluster;
     let data =
         cluster.hosts.iter().filter(|_| args.purge_data).flat_map(|host| cluster.data_directories(host));
