@@ -31,12 +31,13 @@ fn specs(data: &Data, release: &Release, distro: &Distro) -> BTreeMap<PackageNam
     release.select(&[]).unwrap().iter().map(render).collect()
 }
 
-/// The differences between specs, a paragraph for each changed package.
-fn differences(
+/// Appends the differences between specs to `report`, a paragraph for each changed package. A paragraph that repeats an
+/// earlier one is replaced by a reference.
+fn add_differences(
+    report: &mut String,
     from: &BTreeMap<PackageName, RenderedSpec>,
     to: &BTreeMap<PackageName, RenderedSpec>,
-) -> String {
-    let mut report = String::new();
+) {
     for package in from.keys().chain(to.keys().filter(|name| !from.contains_key(*name))) {
         match (from.get(package), to.get(package)) {
             (Some(from), Some(to)) if from.text == to.text => {}
@@ -44,8 +45,15 @@ fn differences(
                 let diff = TextDiff::from_lines(&from.text, &to.text);
                 let diff = diff.unified_diff().context_radius(0).to_string();
                 let lines = diff.lines().filter(|line| !line.starts_with("@@"));
-                report.push_str(&format!("## {package}\n"));
-                lines.for_each(|line| report.push_str(&format!("{line}\n")));
+                let lines: String = lines.map(|line| format!("{line}\n")).collect();
+                let paragraph = format!("## {package}\n{lines}");
+                match report.find(&format!("{paragraph}#")) {
+                    Some(start) => {
+                        let title = report[..start].lines().rfind(|line| line.starts_with("# ")).unwrap();
+                        *report += &format!("## {package} as for {}\n", &title[2..]);
+                    }
+                    None => report.push_str(&paragraph),
+                }
             }
             (from, _) => {
                 let is = if from.is_some() { "is not built" } else { "is built as well" };
@@ -53,7 +61,6 @@ fn differences(
             }
         }
     }
-    report
 }
 
 #[test]
@@ -67,14 +74,14 @@ fn every_spec_of_every_release_on_every_distribution() {
     let mut older = String::new();
     for release in releases(&data).iter().filter(|release| ["0.26", "0.27"].contains(&&*release.name)) {
         older.push_str(&format!("# {} against 0.28\n", release.name));
-        older.push_str(&differences(&newest, &specs(&data, release, &first)));
+        add_differences(&mut older, &newest, &specs(&data, release, &first));
     }
     insta::assert_snapshot!("older", older);
     for distro in profiles(&data).iter().filter(|distro| distro.id != FIRST) {
         let mut report = String::new();
         for release in releases(&data) {
             report.push_str(&format!("# {} against {FIRST}\n", release.name));
-            report.push_str(&differences(&specs(&data, &release, &first), &specs(&data, &release, distro)));
+            add_differences(&mut report, &specs(&data, &release, &first), &specs(&data, &release, distro));
         }
         insta::assert_snapshot!(&*distro.id, report);
     }

@@ -9,7 +9,7 @@ use config::resolve::{Certificate, Cluster, Credentials};
 use data::Data;
 use model::HostPath;
 use proptest::prelude::*;
-use similar::TextDiff;
+use similar::{ChangeTag, TextDiff};
 
 fn inventory(containerizers: &str, more: &str) -> String {
     format!(
@@ -78,7 +78,7 @@ fn a_host_with_marathon_lb() {
             "label svirt_sandbox_file_t of /etc/calico"
         ]
     );
-    insta::assert_snapshot!(shown(host(&hosts, "lb-1")));
+    insta::assert_snapshot!(abridged(host(&hosts, "lb-1")));
 }
 
 fn shown(host: &DesiredHost) -> String {
@@ -118,30 +118,68 @@ fn shown(host: &DesiredHost) -> String {
     text
 }
 
+/// The host with the most roles. Only its snapshot has whole files.
+fn reference() -> String {
+    shown(host(&hosts(r#"["mesos", "docker"]"#, ""), "both"))
+}
+
+/// Lists all entries of a host. Those that the reference host also has get only the lines that differ.
+fn abridged(host: &DesiredHost) -> String {
+    let reference = entries(&reference());
+    let subject = |heading: &str| Vec::from_iter(heading.split(' ').take(2).map(str::to_owned));
+    let abridge = |(heading, body): (String, String)| {
+        let known = reference.iter().find(|(other, _)| subject(other) == subject(&heading));
+        let body = known.map(|(_, known)| changed_lines(known, &body)).unwrap_or(body);
+        format!("{heading}\n{body}")
+    };
+    entries(&shown(host)).into_iter().map(abridge).collect()
+}
+
+/// Splits the output of `shown` into headings and the indented lines below each.
+fn entries(text: &str) -> Vec<(String, String)> {
+    let mut entries: Vec<(String, String)> = Vec::new();
+    for line in text.lines() {
+        match entries.last_mut() {
+            Some((_, body)) if line.starts_with(' ') => writeln!(body, "{line}").unwrap(),
+            _ => entries.push((line.to_owned(), String::new())),
+        }
+    }
+    entries
+}
+
+/// A diff without line numbers, which would change with every edit above a difference.
+fn changed_lines(from: &str, to: &str) -> String {
+    // `shown` has each health script on one line.
+    let [from, to] = [from, to].map(|text| text.replace("\\n", "\n  "));
+    let diff = TextDiff::from_lines(&from, &to);
+    let changes = diff.iter_all_changes().filter(|change| change.tag() != ChangeTag::Equal);
+    changes.map(|change| format!("{}{change}", change.tag())).collect()
+}
+
 #[test]
 fn a_master() {
-    insta::assert_snapshot!(shown(host(&hosts(r#"["mesos"]"#, ""), "master-2")));
+    insta::assert_snapshot!(abridged(host(&hosts(r#"["mesos"]"#, ""), "master-2")));
 }
 
 #[test]
 fn an_agent_with_the_mesos_containerizer() {
-    insta::assert_snapshot!(shown(host(&hosts(r#"["mesos"]"#, ""), "agent-1")));
+    insta::assert_snapshot!(abridged(host(&hosts(r#"["mesos"]"#, ""), "agent-1")));
 }
 
 #[test]
 fn an_agent_with_the_docker_containerizer() {
-    insta::assert_snapshot!(shown(host(&hosts(r#"["docker"]"#, ""), "agent-1")));
+    insta::assert_snapshot!(abridged(host(&hosts(r#"["docker"]"#, ""), "agent-1")));
 }
 
 #[test]
 fn an_agent_with_both_containerizers_and_docker_images() {
     let more = "mesos_agent_docker_images = true\nmesos_agent_resources = { cpus = 4, mem = 2048 }\nmesos_agent_flags = { gc_delay = \"2days\" }\ndocker_options = [\"--log-driver=vfs\"]";
-    insta::assert_snapshot!(shown(host(&hosts(r#"["docker", "mesos"]"#, more), "agent-1")));
+    insta::assert_snapshot!(abridged(host(&hosts(r#"["docker", "mesos"]"#, more), "agent-1")));
 }
 
 #[test]
 fn a_host_that_is_master_and_agent() {
-    insta::assert_snapshot!(shown(host(&hosts(r#"["mesos", "docker"]"#, ""), "both")));
+    insta::assert_snapshot!(reference());
 }
 
 #[test]
@@ -238,11 +276,8 @@ fn certify(cluster: &mut Cluster) {
 
 #[test]
 fn a_host_that_is_master_and_agent_with_tls() {
-    let (with, without) = (secured(3, "mesos_tls = true"), hosts(r#"["mesos", "docker"]"#, ""));
-    let (with, without) = (shown(host(&with, "both")), shown(host(&without, "both")));
-    insta::assert_snapshot!(
-        TextDiff::from_lines(&without, &with).unified_diff().context_radius(0).to_string()
-    );
+    let with = shown(host(&secured(3, "mesos_tls = true"), "both"));
+    insta::assert_snapshot!(changed_lines(&reference(), &with));
 }
 
 #[test]
