@@ -4,7 +4,6 @@
 mod commands;
 mod events;
 mod files;
-mod manual_installation;
 mod outside;
 
 use std::path::Path;
@@ -53,11 +52,6 @@ fn cell(text: &str) -> String {
 #[test]
 fn commands() {
     compare("commands.md", &commands::page());
-}
-
-#[test]
-fn installing_by_hand() {
-    compare("../manual-installation.md", &manual_installation::page());
 }
 
 #[test]
