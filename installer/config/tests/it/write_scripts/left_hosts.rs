@@ -3,7 +3,7 @@
 use planner::plan::{Deletion, DeletionKind};
 use serde_json::{Value, json};
 
-use super::harness::{Host, INVENTORY, TLS};
+use super::harness::{ETCD, Host, INVENTORY, TLS};
 
 const FORGET: &str = "/usr/local/libexec/calico-mesos-install/forget-host";
 const BLOCKS: &str = "/calico/ipam/v2/assignment/ipv4/block";
@@ -73,6 +73,29 @@ fn a_former_agent_loses_its_user_and_its_records() {
     ];
     host.check("etcd/former-agents.write", &own);
     assert_eq!(host.records().keys().find(|name| own.iter().any(|own| name.starts_with(own))), None);
+}
+
+#[test]
+#[ignore = "needs root and etcd"]
+fn roles_that_a_former_agent_shares_are_kept() {
+    let mut host = member(&format!("{INVENTORY}{TLS}"));
+    host.write("etcd/users.write").unwrap();
+    let put =
+        |path: &str, body: Value| host.sh(&format!("curl -fsS -X PUT -d '{body}' {ETCD}/v2/auth/{path}"));
+    // The second name begins like those of the user's own roles.
+    let shared = ["site", "a20-site"];
+    for role in shared {
+        put(&format!("roles/{role}"), json!({ "role": role }));
+    }
+    put("users/a2", json!({ "user": "a2", "grant": shared }));
+    let mut expected = host.records();
+    assert!(expected.contains_key("role:site"), "{expected:?}");
+
+    host.configure(&(without_a2() + TLS), |_| ());
+    host.deletes = vec![deletion(DeletionKind::User)];
+    host.write("etcd/former-agents.write").unwrap();
+    expected.retain(|name, _| name != "user:a2" && !name.starts_with("role:a2-"));
+    assert_eq!(host.records(), expected);
 }
 
 #[test]
