@@ -6,9 +6,9 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::distro::{Compiler, Distro, Requires, SYSTEMD_MACROS};
-use super::release::Release;
+use super::release::{Release, STAND_IN};
 use super::{BuildError, bundled, macros, patch};
-use data::template::{Shape, Template};
+use data::template::{self, Shape, Template};
 use data::{Data, DataError};
 use model::PackageName;
 use model::diagnostic::{Explanation, Source};
@@ -83,7 +83,8 @@ struct DistroContext<'a> {
     macros: Vec<String>,
 }
 
-/// Renders `specs/<package>.spec.tera` and the files that it refers to.
+/// Renders `specs/<package>.spec.tera` and the files that it refers to. For a stub, the templates in `specs/lab/` override
+/// their blocks.
 ///
 /// `sources` are the file names of the downloaded sources.
 ///
@@ -96,7 +97,9 @@ pub fn render(
     package: &PackageName,
     sources: &[String],
 ) -> Result<RenderedSpec, BuildError> {
-    let template = data.text(format!("specs/{package}.spec.tera"))?;
+    let is_stub = release.packages.get(package).is_some_and(|recipe| recipe.tag.as_deref() == Some(STAND_IN));
+    let templates = Templates::new(data, release, is_stub)?;
+    let template = templates.find(&format!("{package}.spec.tera"))?;
     let fail = |problem: Explanation| BuildError::File { file: template.name().to_owned(), problem };
     let Some(recipe) = release.packages.get(package) else {
         return Err(fail(format!("release {} has no package {package}", release.name).into()));
@@ -114,7 +117,7 @@ pub fn render(
             epoch: distro.epoch(package).unwrap_or_default(),
             release: format!("{}{suffix}", recipe.revision),
             tag: recipe.tag.as_deref().unwrap_or_default(),
-            stand_in: recipe.tag.as_deref() == Some(crate::release::STAND_IN),
+            stand_in: is_stub,
             prefers: &recipe.prefers,
             sources,
             patches: patches.iter().map(|patch| &*patch.name).collect(),
@@ -139,7 +142,6 @@ pub fn render(
     let value = |context: &SpecContext<'_>| {
         serde_json::to_value(context).map_err(|error| fail(error.to_string().into()))
     };
-    let templates = Templates::new(data, release)?;
     context.package.bundled = templates.bundled(package, &value(&context)?)?;
     context.package.bundled_licenses = bundled::licenses(&context.package.bundled);
     let plain = value(&context)?;
@@ -193,17 +195,18 @@ fn source_names(spec: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// The template engine of `specs/` for one release.
+/// The template engine of `specs/` for one package of a release.
 struct Templates<'a> {
     data: &'a Data,
     /// The variables that templates may use, for detecting unknown names.
     shape: Shape,
     /// The templates that other templates can include: every template in `specs/` that is not itself a spec.
     parts: BTreeMap<String, Source>,
+    is_stub: bool,
 }
 
 impl<'a> Templates<'a> {
-    fn new(data: &'a Data, release: &Release) -> Result<Self, BuildError> {
+    fn new(data: &'a Data, release: &Release, is_stub: bool) -> Result<Self, BuildError> {
         let versions = release.packages.keys().map(|name| (version_key(name), Shape::Scalar)).collect();
         let shape = Shape::of::<SpecContext<'_>>().with("versions", Some(Shape::Record(versions)));
         let names = data.stems("specs", ".tera").filter(|name| !name.ends_with(".spec"));
@@ -212,11 +215,39 @@ impl<'a> Templates<'a> {
             Ok((name.clone(), data.text(format!("specs/{name}"))?))
         };
         let parts = names.map(part).collect::<Result<_, BuildError>>()?;
-        Ok(Self { data, shape, parts })
+        Ok(Self { data, shape, parts, is_stub })
+    }
+
+    /// Returns the template `specs/<name>`, or for a stub `specs/lab/<name>`, which extends it. An operator's template
+    /// without blocks cannot be extended, and serves the stub as it is.
+    fn find(&self, name: &str) -> Result<Source, DataError> {
+        let real = self.data.text(format!("specs/{name}"));
+        let can_extend = match &real {
+            Ok(real) => template::has_blocks(real.text(), &self.parts),
+            Err(error) => matches!(error, DataError::Missing(_)),
+        };
+        if self.is_stub
+            && can_extend
+            && let Some(stub) = found(self.data.text(format!("specs/lab/{name}")))?
+        {
+            return Ok(stub);
+        }
+        real
+    }
+
+    /// The parts, and the templates that `source` extends directly or indirectly.
+    fn parts_for(&self, source: &Source) -> Result<BTreeMap<String, Source>, DataError> {
+        let (mut parts, mut child) = (self.parts.clone(), source.clone());
+        while let Some(name) = template::parent(child.text()).filter(|name| !parts.contains_key(*name)) {
+            let parent = self.data.text(format!("specs/{name}"))?;
+            parts.insert(name.to_owned(), parent.clone());
+            child = parent;
+        }
+        Ok(parts)
     }
 
     fn render(&self, source: &Source, context: &serde_json::Value) -> Result<String, BuildError> {
-        let template = Template::parse_with(source, self.parts.clone())?;
+        let template = Template::parse_with(source, self.parts_for(source)?)?;
         template.unknown_names(&self.shape).or(())?;
         Ok(template.render(context)?)
     }
@@ -228,7 +259,7 @@ impl<'a> Templates<'a> {
         package: &PackageName,
         context: &serde_json::Value,
     ) -> Result<Vec<Bundled>, BuildError> {
-        let Some(source) = found(self.data.text(format!("specs/bundled/{package}.toml.tera")))? else {
+        let Some(source) = found(self.find(&format!("bundled/{package}.toml.tera")))? else {
             return Ok(Vec::new());
         };
         bundled::parse(&self.render(&source, context)?)
@@ -245,7 +276,7 @@ impl<'a> Templates<'a> {
         if let Some(bytes) = found(self.data.bytes(format!("specs/files/{name}")))? {
             return Ok(Some(bytes.to_vec()));
         }
-        let Some(source) = found(self.data.text(format!("specs/files/{name}.tera")))? else {
+        let Some(source) = found(self.find(&format!("files/{name}.tera")))? else {
             return Ok(None);
         };
         let text = self.render(&source, context)?;
@@ -374,6 +405,62 @@ mod tests {
                 assert!(!text.contains(word), "{package}:\n{text}");
             }
         }
+    }
+
+    #[test]
+    fn only_the_templates_of_the_lab_know_about_stubs() {
+        let data = Data::built_in();
+        let is_real =
+            |path: &&camino::Utf8Path| path.extension() == Some("tera") && !path.starts_with("specs/lab");
+        for path in data.below("specs").filter(is_real) {
+            let source = data.text(path).unwrap();
+            for word in ["package.tag", "stand_in", "stand-in", "stub"] {
+                assert!(!source.text().contains(word), "{path} contains `{word}`");
+            }
+        }
+    }
+
+    /// Renders a package for the releases 0.28 and `lab`, with one file of the operator.
+    fn render_both(package: &str, path: &str, text: &str) -> [Result<String, BuildError>; 2] {
+        let mut data = Data::built_in();
+        data.insert(path, text);
+        ["0.28", "lab"].map(|release| {
+            let release = Release::load(&data, release).unwrap().on(&distro());
+            Ok(render(&data, &release, &distro(), &package.parse().unwrap(), &["s".to_owned()])?.text)
+        })
+    }
+
+    #[test]
+    fn an_operators_spec_without_blocks_serves_both_releases() {
+        let spec = "[% if package.tag == \"standin\" %]stub[% else %]real[% endif %]";
+        for (package, path) in
+            [("calicoctl", "specs/calicoctl.spec.tera"), ("marathon-lb115-image", "specs/marathon-lb.tera")]
+        {
+            assert_eq!(
+                render_both(package, path, spec).map(|text| text.unwrap().trim().to_owned()),
+                ["real", "stub"]
+            );
+        }
+    }
+
+    #[test]
+    fn an_edited_copy_of_a_spec_serves_both_releases() {
+        let path = "specs/mesos.spec.tera";
+        let original = Data::built_in().text(path).unwrap();
+        let edited = |to: &str| render_both("mesos", path, &original.text().replace("%files devel\n", to));
+        let [real, stub] = edited("/etc/site\n%files devel\n").map(Result::unwrap);
+        assert!(real.contains("/etc/site") && real.contains("./configure"), "{real}");
+        assert!(stub.contains("/etc/site") && !stub.contains("./configure"), "{stub}");
+        for result in edited("[% if package.tga %][% endif %]") {
+            let error = result.unwrap_err().explanation().to_string();
+            assert!(error.contains("tga") && error.contains(path), "{error}");
+        }
+    }
+
+    #[test]
+    fn a_spec_that_extends_itself_is_rejected() {
+        let error = render_own("[% extends \"x.spec.tera\" %]", &distro()).unwrap_err();
+        assert!(error.explanation().to_string().contains("specs/x.spec.tera"), "{error}");
     }
 
     #[test]

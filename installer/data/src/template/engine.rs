@@ -21,7 +21,8 @@ const CONDITIONS: &str = "conditions of the script";
 /// A Tera template with the delimiters `{{ }}`, `[% %]` and `[# #]`, because Tera's defaults conflict with RPM macros
 /// and shell syntax.
 ///
-/// Values are not escaped, because nothing is HTML. A template can include only the parts that it was parsed with.
+/// Values are not escaped, because nothing is HTML. A template can include or extend only the parts that it was parsed
+/// with.
 ///
 /// Additional filters: `bytes` parses an amount of memory, and `settings` parses command-line options; `json`,
 /// `property` and `unit_word` quote a value for JSON, for Java properties and for a command line in a unit file;
@@ -63,7 +64,7 @@ impl Template {
         Self::of(Texts { main, string: None, script, parts })
     }
 
-    /// Parses a template that may include `parts`, given by name.
+    /// Parses a template that may include or extend `parts`, given by name.
     ///
     /// # Errors
     /// The template or a part has a syntax error, or an included part does not exist.

@@ -8,4 +8,5 @@ mod plain;
 mod shape;
 
 pub use engine::{Shared, Template};
+pub use names::{has_blocks, parent};
 pub use shape::Shape;

@@ -38,16 +38,38 @@ const KEYWORDS: [&str; 26] = [
     "break",
 ];
 
+const QUOTES: [char; 3] = ['"', '\'', '`'];
+
 /// Filters that return a list with the same item type as their input.
 const SHAPE_PRESERVING_FILTERS: [&str; 4] = ["sort", "unique", "reverse", "slice"];
 
 /// Reports the variable names that a template uses but that `context` does not define. The templates in `parts` are
-/// checked where they are included.
+/// checked where they are included, and a parent after the template that extends it.
 pub(super) fn check(source: &Source, parts: &BTreeMap<String, Source>, context: &Shape) -> Diagnostics {
     let mut checker =
         Checker { source, parts, scopes: vec![Vec::new()], context, diagnostics: Diagnostics::new() };
     checker.text(source);
     checker.diagnostics
+}
+
+/// The name of the template that `text` extends.
+pub fn parent(text: &str) -> Option<&str> {
+    operands(text, "extends").next()
+}
+
+/// Whether a template, or one of the `parts` that it includes, has a block that another template can override.
+pub fn has_blocks(text: &str, parts: &BTreeMap<String, Source>) -> bool {
+    let included = operands(text, "include").filter_map(|name| parts.get(name)).map(Source::text);
+    included.chain([text]).any(|text| operands(text, "block").next().is_some())
+}
+
+/// The operands, without quotes, of the tags that begin with `keyword`.
+fn operands<'a>(text: &'a str, keyword: &'a str) -> impl Iterator<Item = &'a str> {
+    tags(text).into_iter().filter_map(move |tag| {
+        let mut words = tag.iter().map(|token| token.text).skip_while(|word| *word == "-");
+        let (first, operand) = (words.next()?, words.next()?);
+        (first == keyword).then(|| operand.trim_matches(QUOTES))
+    })
 }
 
 /// The fields of the variable `name` that a template reads. For example, `vars.port` reads the field `port` of `vars`.
@@ -180,6 +202,9 @@ impl<'a> Checker<'a> {
         for tag in tags(source.text()) {
             self.tag(&tag);
         }
+        if let Some(parent) = parent(source.text()).and_then(|name| self.parts.get(name)) {
+            self.text(parent);
+        }
         self.source = outer;
     }
 
@@ -187,7 +212,7 @@ impl<'a> Checker<'a> {
     /// `include` tag, and its own variables are not visible outside it. Tera has already rejected includes of unknown
     /// templates, and include cycles.
     fn include(&mut self, tokens: &[Token<'_>]) {
-        let name = tokens.get(1).map_or("", |token| token.text).trim_matches(['"', '\'', '`']);
+        let name = tokens.get(1).map_or("", |token| token.text).trim_matches(QUOTES);
         if let Some(part) = self.parts.get(name) {
             let depth = self.scopes.len();
             self.scopes.push(Vec::new());
@@ -217,6 +242,7 @@ impl<'a> Checker<'a> {
                 }
             }
             "include" => self.include(tokens),
+            "extends" | "block" | "endblock" => {}
             "filter" => self.expression(&tokens[2.min(tokens.len())..]),
             _ => self.expression(tokens),
         }

@@ -264,10 +264,9 @@ fn the_wrapper_of_marathon_turns_files_and_variables_into_options() {
 fn the_wrapper_of_marathon_takes_the_oldest_java_that_it_runs_on() {
     let data = data::Data::built_in();
     let text = data.text("specs/files/marathon.tera").unwrap().text().to_owned();
-    let real = text.split_once("[% if").unwrap().0.to_owned() + text.split_once("[% else %]").unwrap().1;
     let tool = Tool::new();
     let root = &tool.directory;
-    tool::write(&root.join("marathon"), &real.replace("[% endif %]", ""));
+    tool::write(&root.join("marathon"), &text.replace("[% block exec %]", "").replace("[% endblock %]", ""));
     let install = |name: &str, version: &str| {
         let java = format!("usr/lib/jvm/{name}/bin/java");
         let script = format!("#!/bin/sh\necho 'openjdk version \"{version}\"' >&2\necho {name} $1\n");

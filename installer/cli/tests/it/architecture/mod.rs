@@ -36,7 +36,7 @@ fn workspace() -> &'static Workspace {
 fn stand_ins_are_small() {
     let files = walkdir::WalkDir::new(root().join("specs/lab")).into_iter().map(Result::unwrap);
     let texts = files
-        .filter(|entry| entry.file_type().is_file())
+        .filter(|entry| entry.file_type().is_file() && entry.path().extension() != Some("tera".as_ref()))
         .map(|entry| fs_err::read_to_string(entry.path()).unwrap());
     let lines: usize = texts.map(|text| text.lines().count()).sum();
     assert!(lines <= 3700, "specs/lab has {lines} lines");
