@@ -29,6 +29,8 @@ struct SpecContext<'a> {
     package: PackageContext<'a>,
     release: ReleaseContext<'a>,
     distro: DistroContext<'a>,
+    /// The address of this tool's project; empty without one.
+    project_url: &'a str,
     /// The versions of all packages in this release, by name with `-` replaced by `_`.
     versions: BTreeMap<String, &'a str>,
 }
@@ -137,6 +139,7 @@ pub fn render(
             requires: &distro.requires,
             macros: Vec::new(),
         },
+        project_url: model::project::URL.unwrap_or_default(),
         versions: release.packages.iter().map(|(name, r)| (version_key(name), &*r.version)).collect(),
     };
     let value = |context: &SpecContext<'_>| {

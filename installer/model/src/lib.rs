@@ -15,6 +15,7 @@ mod package;
 mod package_key;
 mod path;
 mod port;
+pub mod project;
 pub mod text;
 mod version;
 

@@ -93,7 +93,7 @@ impl Explain for TlsError {
                 "Run `plan` on the machine that has the key, or restore the key from a backup. If the key \
                  is lost, see docs/tls.md.",
             ),
-            Self::Library { .. } => error.with_help("Please report this bug."),
+            Self::Library { .. } => error.with_help(model::project::report_bug()),
         }
     }
 }

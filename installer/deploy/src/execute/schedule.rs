@@ -8,8 +8,8 @@ use std::collections::VecDeque;
 use planner::rollout::{Gate, GateId, Graph, Node, NodeId, Opens, Window};
 
 /// The message for steps that are skipped because a dependency cycle keeps them from ever starting.
-const DEADLOCK: &str = "the remaining steps have a dependency cycle, which is a bug in this tool: apply the \
-     inventory changes in separate runs, and report the bug with the plan";
+const DEADLOCK: &str =
+    "the remaining steps have a dependency cycle: apply the inventory changes in separate runs.";
 
 /// The result of a graph node, which is a group of consecutive steps on one host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -200,7 +200,7 @@ impl<'g> Schedule<'g> {
         }
         for id in 0..self.nodes.len() {
             if !matches!(self.nodes[id].state, State::Over(_)) {
-                self.skip(id, DEADLOCK.to_owned(), turn);
+                self.skip(id, format!("{DEADLOCK} {}", model::project::report_bug()), turn);
             }
         }
     }
@@ -533,7 +533,7 @@ mod tests {
                 prop_assert!(graph.nodes[id].after.is_none_or(|before| done[before]));
                 done[id] = !fails[id];
                 let turn = schedule.over(id, if fails[id] { NodeOutcome::Failed } else { NodeOutcome::Done });
-                prop_assert!(turn.skip.iter().all(|(_, why)| why != DEADLOCK));
+                prop_assert!(turn.skip.iter().all(|(_, why)| !why.starts_with(DEADLOCK)));
                 running.extend(turn.begin);
             }
             prop_assert!(schedule.finished());

@@ -149,7 +149,9 @@ impl Explain for HostError {
                      for a slow host, pass a longer `--timeout`.",
                 )
                 .with_page("docs/maintenance.md#when-a-run-stops"),
-            Self::Internal => error.with_help("Please report this bug, and run the command again."),
+            Self::Internal => {
+                error.with_help(format!("Run the command again. {}", model::project::report_bug()))
+            }
             Self::Interrupted => error.with_help("Run the same command again to finish."),
             Self::Local { .. } => error,
         }

@@ -60,10 +60,11 @@ impl Explain for RunError {
             Self::NoPackage(inner) => inner.explanation(),
             Self::Packages(inner) => inner.explanation(),
             Self::Archive(inner) => inner.explanation(),
-            Self::Cycle(..) => error.with_help(
-                "This is a bug in the tool: please report it with the inventory. If the inventory has \
-                 several changes, applying them in separate runs may avoid the cycle.",
-            ),
+            Self::Cycle(..) => error.with_help(format!(
+                "{} Include the inventory. If it has several changes, applying them in separate runs may \
+                 avoid the cycle.",
+                model::project::report_bug()
+            )),
             Self::ForeignHost(hosts) => hosts.clone().and("Nothing was changed.".into()),
             Self::Locked(explanation) => explanation.clone(),
             Self::Unconfirmed => error.with_help("Review the plan, and run the command again."),

@@ -77,7 +77,7 @@ impl JumpHosts {
         let Some((jump, before)) = jumps.split_last() else {
             return Err(TransportError::unreachable(Explanation::new(
                 "internal error: the route has no jump host",
-                "report this as a bug",
+                model::project::report_bug(),
             )));
         };
         loop {
