@@ -8,7 +8,7 @@ require "tempfile"
 module CalicoMesosInstall
   class Guest
     # The files that are needed to compile the tool.
-    SOURCES = %w[Cargo.toml Cargo.lock LICENSE inventory.example.toml installer roles templates specs docs].freeze
+    SOURCES = %w[Cargo.toml Cargo.lock CHANGELOG.md LICENSE inventory.example.toml installer roles templates specs docs].freeze
 
     # SOURCES as one tar archive, since uploading them file by file takes minutes. The names of test snapshots are too long for it.
     def self.source_archive(checkout)

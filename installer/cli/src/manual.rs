@@ -1,13 +1,21 @@
-//! The manual in `docs/`, embedded in the program.
+//! The manual in `docs/` and the changelog, embedded in the program.
+
+use std::sync::LazyLock;
 
 use include_dir::{Dir, File, include_dir};
 use model::diagnostic::{Explanation, closest, suggestion};
 
 static DOCS: Dir<'static> = include_dir!("$CARGO_MANIFEST_DIR/../../docs");
 
-/// All pages, examples and images, with their paths below `docs/`.
+const CHANGELOG: &str = "CHANGELOG.md";
+
+/// The changelog, with its links adjusted to its place among the pages.
+static CHANGES: LazyLock<String> =
+    LazyLock::new(|| include_str!("../../../CHANGELOG.md").replace("](docs/", "]("));
+
+/// All pages, examples and images, with their paths in the manual.
 pub(crate) fn files() -> Vec<(&'static str, &'static [u8])> {
-    let (mut files, mut directories) = (Vec::new(), vec![&DOCS]);
+    let (mut files, mut directories) = (vec![(CHANGELOG, CHANGES.as_bytes())], vec![&DOCS]);
     while let Some(directory) = directories.pop() {
         files.extend(directory.files().filter_map(|file| Some((file.path().to_str()?, file.contents()))));
         directories.extend(directory.dirs());
@@ -16,6 +24,9 @@ pub(crate) fn files() -> Vec<(&'static str, &'static [u8])> {
 }
 
 fn text_of(path: &str) -> Option<&'static str> {
+    if path.eq_ignore_ascii_case(CHANGELOG) {
+        return Some(&CHANGES);
+    }
     DOCS.get_file(path).and_then(File::contents_utf8)
 }
 
@@ -28,7 +39,11 @@ pub(crate) fn contents() -> String {
         let (title, name) = line.split_once('[')?.1.strip_suffix(".md)")?.split_once("](")?;
         Some(format!("  {name:<22} {title}\n"))
     };
-    let entries: String = text_of("SUMMARY.md").unwrap_or_default().lines().filter_map(entry).collect();
+    let summary = text_of("SUMMARY.md").unwrap_or_default().lines();
+    let entries: String = summary
+        .chain(["# Releases", "[Changes, and what an update requires](changelog.md)"])
+        .filter_map(entry)
+        .collect();
     entries.trim_start().to_owned()
 }
 

@@ -69,7 +69,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         looks_at: "the tool version recorded on the host, and the files that the plan removes",
         why: "an older version of the tool would undo the changes of a newer one, and a default that changed \
              between versions must not silently disable a security feature",
-        remedy: "upgrade the tool; or read its CHANGELOG.md and set the variable that the check reports",
+        remedy: "upgrade the tool; or read `docs changelog` and set the variable that the check reports",
         level: Level::Failed,
         commands: &[Apply, Restore],
         judge: Judge::Facts(update::update),

@@ -19,7 +19,8 @@ pub(super) fn update(input: &Input<'_>) -> Vec<Problem> {
             continue;
         };
         let mut remedy =
-            "Read the tool's CHANGELOG.md, and rebuild the packages with this version.".to_owned();
+            "Read `calico-mesos-install docs changelog`, and rebuild the packages with this version."
+                .to_owned();
         if !copies.is_empty() {
             remedy += &format!(
                 " Compare your customised files with the built-in files that they override: {}.",
@@ -74,7 +75,7 @@ fn lost_protection(
         return None;
     }
     let remedy = match defaults.is_empty() {
-        true => "Compare the plan with the tool's CHANGELOG.md.".to_owned(),
+        true => "Compare the plan with `calico-mesos-install docs changelog`.".to_owned(),
         false => format!("Set {} in `[vars]`: true keeps the feature, false disables it.", list(defaults)),
     };
     Some(subject.exclude(

@@ -19,11 +19,25 @@ fn docs(arguments: &[&str]) -> Result<String, String> {
 fn every_page_is_listed_and_printed_as_it_is() {
     let file = |name: &str| fs_err::read_to_string(root().join(format!("docs/{name}.md"))).unwrap();
     let list = docs(&[]).unwrap();
-    let names: Vec<&str> =
+    let mut names: Vec<&str> =
         list.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next()).collect();
+    assert_eq!(names.pop(), Some("changelog"));
     assert_eq!(names.len(), file("SUMMARY").matches(".md)").count());
     for name in names {
         assert!(docs(&[name]) == Ok(file(name)), "{name}");
+    }
+}
+
+#[test]
+fn each_section_of_the_changelog_begins_with_what_an_update_requires() {
+    let changelog = docs(&["changelog"]).unwrap();
+    assert_eq!(docs(&["CHANGELOG.md"]).unwrap(), changelog);
+    assert!(changelog.contains("](upgrades.md#"), "its links lead to the pages beside it");
+    assert!(changelog.contains(concat!("\n## ", env!("CARGO_PKG_VERSION"), "\n")));
+    let mut sections = Vec::from_iter(changelog.split("\n## ").skip(1));
+    assert!(sections.pop().unwrap().contains("The first release"));
+    for section in sections {
+        assert_eq!(section.lines().nth(2), Some("### To update"), "{section}");
     }
 }
 
@@ -52,6 +66,7 @@ fn a_wrong_address_gets_help() {
 fn the_whole_manual_is_written_to_a_directory() {
     let out = tempfile::tempdir().unwrap();
     docs(&["--out", out.path().to_str().unwrap()]).unwrap();
+    fs_err::remove_file(out.path().join("CHANGELOG.md")).unwrap();
     assert!(
         Command::new("diff").arg("-rq").arg(out.path()).arg(root().join("docs")).status().unwrap().success()
     );

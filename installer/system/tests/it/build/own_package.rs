@@ -25,6 +25,7 @@ fn the_tool_packages_itself() {
         "/usr/share/calico-mesos-install/roles/zookeeper.toml",
         "/usr/share/calico-mesos-install/templates/zookeeper/zoo.cfg",
         "/usr/share/calico-mesos-install/specs/mesos.spec.tera",
+        "/usr/share/doc/calico-mesos-install/CHANGELOG.md",
         "/usr/share/doc/calico-mesos-install/troubleshooting.md",
         "/usr/share/doc/calico-mesos-install/examples/shop/apps.json",
         "/etc/calico-mesos-install",
