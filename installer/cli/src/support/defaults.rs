@@ -3,12 +3,17 @@
 
 use serde::Deserialize;
 
+use config::inventory::FirewallKind;
 use config::resolve::Cluster;
 
 /// The parts of the default inventory that a user's inventory is compared with. The default inventory is the one that
 /// `init` prints.
 #[derive(Deserialize)]
 struct Defaults {
+    #[serde(default)]
+    access: toml::Table,
+    #[serde(default)]
+    tls: toml::Table,
     #[serde(default)]
     vars: toml::Table,
     #[serde(default)]
@@ -20,13 +25,29 @@ struct Hosts {
     roles: Vec<String>,
 }
 
-/// Returns a note that lists the default roles and variables that no host of `cluster` has. `defaults` is the text of
-/// the default inventory. Returns `None` if nothing is missing.
+/// Returns a note that lists the protections, roles and variables of the default inventory that `cluster` does not
+/// have. `defaults` is the text of that inventory. Returns `None` if nothing is missing.
 pub(crate) fn note(defaults: &str, cluster: &Cluster) -> Option<String> {
     let defaults: Defaults = toml::from_str(defaults).ok()?;
-    let missing = [missing_roles(&defaults, cluster), missing_vars(&defaults, cluster)].concat();
-    let heading = "this inventory is missing these default settings (run `init` to see them explained):";
+    let missing =
+        [missing_protections, missing_roles, missing_vars].map(|find| find(&defaults, cluster)).concat();
+    let heading = "this inventory is missing these recommended settings (run `init` to see them explained):";
     (!missing.is_empty()).then(|| format!("{heading}\n  {}", missing.join("\n  ")))
+}
+
+fn missing_protections(defaults: &Defaults, cluster: &Cluster) -> Vec<String> {
+    let (access, tls) = (("access", &defaults.access), ("tls", &defaults.tls));
+    let protections = [
+        (cluster.secrets_file.is_some(), access, "secrets", "passwords"),
+        (cluster.tls, tls, "mode", "TLS"),
+        (cluster.firewall.kind != FirewallKind::Host, access, "firewall", "a firewall"),
+    ];
+    let missing = protections.into_iter().filter(|(is_present, ..)| !is_present);
+    missing
+        .filter_map(|(_, (name, table), key, purpose)| {
+            Some(format!("[{name}] {key} = {}  # {purpose}", table.get(key)?))
+        })
+        .collect()
 }
 
 fn missing_roles(defaults: &Defaults, cluster: &Cluster) -> Vec<String> {

@@ -127,7 +127,8 @@ fn validate_lists_the_defaults_that_an_earlier_inventory_is_missing() {
     };
     assert_eq!(notes(&stdout(&run(directory.path(), &["init"]))), "");
     insta::assert_snapshot!(notes(include_str!("../stored/0.4.0/inventories/init.toml")), @r#"
-    note: this inventory is missing these default settings (run `init` to see them explained):
+    note: this inventory is missing these recommended settings (run `init` to see them explained):
+      [access] firewall = "nftables"  # a firewall
       [[hosts]] roles = ["master", "state-copy"]
       [[hosts]] roles = ["agent", "task-dns", "task-logs", "task-address-hook"]
       [vars] docker_log_max_size = "10m"
@@ -139,6 +140,18 @@ fn validate_lists_the_defaults_that_an_earlier_inventory_is_missing() {
       [vars] mesos_dns_ttl = "1s"
       [vars] mesos_master_flags = { max_completed_tasks_per_framework = 100, max_slave_ping_timeouts = 24 }
     "#);
+
+    let bare = "cluster = { name = 'a', release = 'lab', containerizers = ['mesos'] }
+        hosts = [{ name = 'm', address = '10.0.0.1', roles = ['master'] }]";
+    assert_eq!(
+        Vec::from_iter(notes(bare).lines().skip(1).take(3).map(str::trim)),
+        [
+            r#"[access] secrets = "secrets.toml"  # passwords"#,
+            r#"[tls] mode = "generate"  # TLS"#,
+            r#"[access] firewall = "nftables"  # a firewall"#
+        ]
+    );
+    assert!(!notes(&format!("{bare}\naccess.firewall = 'external'")).contains("firewall"));
 }
 
 #[test]
