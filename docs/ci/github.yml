@@ -61,7 +61,9 @@ jobs:
           echo ~/tool/bin >>"$GITHUB_PATH"
 
       - name: Check the machine
-        run: calico-mesos-install build --check --release "$RELEASE" --distro "${{ matrix.distro }}" --backend container $PACKAGES
+        run: |
+          # shellcheck disable=SC2086 # $PACKAGES has several words
+          calico-mesos-install build --check --release "$RELEASE" --distro "${{ matrix.distro }}" --backend container $PACKAGES
 
       - name: Import the signing key
         # Pull requests from forks have no secrets, and build packages without signatures.
@@ -78,6 +80,7 @@ jobs:
         if: github.event_name == 'pull_request'
         run: |
           set -o pipefail
+          # shellcheck disable=SC2086 # $PACKAGES has several words
           calico-mesos-install build --release "$RELEASE" --distro "${{ matrix.distro }}" --backend container \
             --out dist-unsigned --junit junit.xml --json $PACKAGES | tee build.jsonl
 
@@ -85,6 +88,7 @@ jobs:
         if: github.event_name != 'pull_request'
         run: |
           set -o pipefail
+          # shellcheck disable=SC2086 # $PACKAGES has several words
           calico-mesos-install build --release "$RELEASE" --distro "${{ matrix.distro }}" --backend container \
             --out dist --sign packages@example.org --base-url https://packages.example.org \
             --junit junit.xml --json $PACKAGES | tee build.jsonl

@@ -2,10 +2,16 @@
 //! RPM runs the binary on the target distribution.
 
 use super::Distro;
+use super::release::Recipe;
 use super::sources::Source;
 use super::{BuildError, Release};
 use local::program;
 use model::Version;
+
+/// Whether `recipe` packages this tool.
+pub(super) fn is_own(recipe: &Recipe) -> bool {
+    recipe.sources.values().any(|source| matches!(source, Source::Itself {}))
+}
 
 /// Removes this tool's own package from `requested` if the running binary cannot run on `distro`. Returns a note that
 /// explains the removal. `is_named` is whether the operator listed the requested packages explicitly.
@@ -18,11 +24,7 @@ pub(super) fn exclude_if_unsupported(
     release: &Release,
     distro: &Distro,
 ) -> Result<Option<String>, BuildError> {
-    let is_own = |name: &String| {
-        let mut sources =
-            release.packages.get(name.as_str()).into_iter().flat_map(|recipe| recipe.sources.values());
-        sources.any(|source| matches!(source, Source::Itself {}))
-    };
+    let is_own = |name: &String| release.packages.get(name.as_str()).is_some_and(is_own);
     let Some(name) = requested.iter().find(|name| is_own(name)) else { return Ok(None) };
     let Some(unmet_requirement) = unmet_requirement(&requirements().unwrap_or_default(), distro) else {
         return Ok(None);

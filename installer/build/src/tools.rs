@@ -8,6 +8,7 @@ use super::BuildError;
 use super::backend::{Backend, Ccache, Engine};
 use super::distro::SYSTEMD_MACROS;
 use super::distro::{BuildRequire, Distro};
+use super::own_package;
 use super::release::Recipe;
 use data::Data;
 
@@ -32,10 +33,13 @@ pub(super) fn required<'a>(
     if signing {
         names.extend(SIGNING);
     }
-    if backend == Backend::Host && distro.build_requires.contains_key(SYSTEMD_MACROS) {
+    let recipes = Vec::from_iter(recipes);
+    // The tool's own package has no unit, so any machine can build it for any distribution.
+    let may_have_units = !recipes.iter().all(|recipe| own_package::is_own(recipe));
+    if backend == Backend::Host && may_have_units && distro.build_requires.contains_key(SYSTEMD_MACROS) {
         names.insert(SYSTEMD_MACROS);
     }
-    for name in recipes.flat_map(|recipe| recipe.build_requires.iter().map(String::as_str)) {
+    for name in recipes.into_iter().flat_map(|recipe| recipe.build_requires.iter().map(String::as_str)) {
         find_in_profile(distro, name)?;
         if backend == Backend::Host {
             names.insert(name);

@@ -19,4 +19,4 @@ pub mod upstream;
 pub mod web_server;
 
 /// The program under test. Cargo builds it only with its own package, so run these tests with `--workspace`.
-pub const TOOL: &str = concat!(env!("PROFILE_DIR"), "/calico-mesos-install");
+pub const TOOL: &str = env!("TOOL");

@@ -9,6 +9,7 @@
 
 mod build;
 mod defaults;
+mod delivery;
 mod lab;
 mod quickstart;
 mod run_image;
