@@ -1,5 +1,4 @@
-//! Follows the documents: executes every block marked with `<!-- lab -->`, in the
-//! README and in the order of the book.
+//! Follows the documents: executes every block marked with `<!-- lab -->`, in the order of the book.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::{Command, Output};
@@ -28,7 +27,7 @@ impl Desk {
     pub(crate) fn with_options(lab_up: &str, build: &str) -> Self {
         let directory = tempfile::Builder::new().prefix("guides-").tempdir().unwrap();
         let subnet = Subnet::claim();
-        let cidr = subnet.cidr();
+        let (cidr, prefix) = (subnet.cidr(), subnet.prefix.clone());
         let desk = Self { directory, subnet };
         let root = desk.root();
         // The tool as a reader would call it, except for the network. `report last` must not find the runs of other tests.
@@ -38,6 +37,7 @@ impl Desk {
 export XDG_STATE_HOME={root}/.state
 case "${{1:-}} ${{2:-}}" in
 'lab up') exec {TOOL} "$@" --subnet {cidr} {lab_up} ;;
+'init ') {TOOL} init | sed 's/172[.]24[.]197[.]/{prefix}./' ;;
 'build '*) exec {TOOL} "$@" {build} ;;
 *) exec {TOOL} "$@" ;;
 esac
@@ -89,20 +89,10 @@ fn the_guides_lead_where_they_say() {
     let mut boot = Page::read("docs/quick-start.md".as_ref());
     boot.blocks.retain(|block| block.text.contains("lab up"));
     let booted = desk.follow(&boot, "lab", &[]);
-    plan_the_inventory_of_the_readme(&desk);
     fs_err::os::unix::fs::symlink(testkit::page::root().join("docs"), desk.root().join("docs")).unwrap();
     let mut pages = testkit::page::book();
     // The other pages show the cluster of the quick start, and the shop changes it.
     pages.sort_by_key(|page| page.path.ends_with("shop.md"));
     let count: usize = pages.iter().map(|page| desk.follow(page, "lab", &booted).len()).sum();
     assert!(count > 10, "only {count} commands are marked");
-}
-
-/// The hosts must still be bare.
-fn plan_the_inventory_of_the_readme(desk: &Desk) {
-    let readme = Page::read("README.md".as_ref());
-    let inventory = readme.blocks.iter().find(|block| block.kind == "toml").unwrap();
-    let text = inventory.text.replace("172.24.197", &desk.subnet.prefix);
-    fs_err::write(desk.root().join("inventory.toml"), text).unwrap();
-    assert!(!desk.follow(&readme, "lab", &[]).is_empty());
 }

@@ -7,7 +7,7 @@ use std::process::Command;
 use system::TOOL;
 use system::defaults::differences_from_init;
 use system::subnet::Subnet;
-use testkit::page::{Page, root};
+use testkit::page::{self, Page, root};
 
 /// `init` writes these with the values that they have by default, so the examples leave them out.
 const UNCHANGED_DEFAULTS: [&str; 5] = ["agents_at_once", "confirm_within", "drain", "forks", "max_failures"];
@@ -31,15 +31,19 @@ fn the_lab_only_adds_this_machine() {
 }
 
 #[test]
-fn the_tutorial_only_adds_the_laptop_and_shows_the_pool() {
-    let page = Page::read(Path::new("docs/tutorial.md"));
-    let block = page.blocks.iter().find(|block| block.text.contains("cat > inventory.toml")).unwrap();
-    let command = block.shown().remove(0).command;
-    let lines: Vec<&str> = command.lines().skip(1).take_while(|line| *line != "END").collect();
-    assert_eq!(
-        differences_of_example(&lines.join("\n").parse().unwrap()),
-        [r#"access.from = ["172.24.197.1"]"#, r#"vars.ip_pool = "192.168.0.0/16""#]
-    );
+fn the_tutorial_only_adds_the_laptop() {
+    let page = Page::read(Path::new("docs/tutorial.md")).section("3-describe-the-cluster");
+    let directory = tempfile::tempdir().unwrap();
+    let mut keygen = Command::new("ssh-keygen");
+    keygen.args(["-q", "-t", "ed25519", "-N", "", "-f", "id_ed25519"]).current_dir(&directory);
+    assert!(keygen.status().unwrap().success());
+    for block in &page.blocks {
+        for shown in block.shown() {
+            page::run(&page, block, &shown, directory.path(), Path::new(TOOL).parent().unwrap());
+        }
+    }
+    let inventory = fs_err::read_to_string(directory.path().join("inventory.toml")).unwrap();
+    assert_eq!(differences_from_init(&inventory.parse().unwrap()), [r#"access.from = ["172.24.197.1"]"#]);
 }
 
 #[test]

@@ -11,6 +11,7 @@ use std::process::Command;
 
 use calico_mesos_install::commands::Cli;
 use clap::{CommandFactory as _, Parser as _};
+use testkit::page::Page;
 
 fn root() -> &'static Path {
     Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."))
@@ -33,6 +34,21 @@ fn the_commands_of_the_readme_are_those_of_the_tool() {
         .map(|command| command.trim().trim_matches('`').split(' ').next().unwrap().to_owned())
         .collect();
     assert_eq!(shown, has);
+}
+
+/// The tests on booted hosts run the quick start.
+#[test]
+fn the_readmes_way_to_a_lab_is_that_of_the_quick_start() {
+    let commands = |page: Page| {
+        let blocks = page.blocks.into_iter().filter(|block| block.kind == "console");
+        Vec::from_iter(blocks.flat_map(|block| block.shown()).map(|shown| shown.command))
+    };
+    let tested = commands(Page::read("docs/quick-start.md".as_ref()));
+    let shown = commands(Page::read("README.md".as_ref()).section("a-lab-without-rust"));
+    assert!(shown.last().unwrap().contains("--tasks"));
+    for command in shown {
+        assert!(tested.iter().any(|tested| tested.starts_with(&command)), "{command}");
+    }
 }
 
 /// `CONTRIBUTING.md` lists the tests behind the statements in `docs/security.md`.
