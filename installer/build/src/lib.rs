@@ -107,6 +107,13 @@ pub struct Request<'a> {
     pub cancel: &'a AtomicBool,
 }
 
+impl Request<'_> {
+    /// The packages that the operator selected; empty for the whole release.
+    fn named(&self) -> &[String] {
+        if self.explain.is_empty() { self.packages } else { self.explain }
+    }
+}
+
 /// Builds the packages whose inputs have changed, and publishes the repository. Unless `needs_all` is set, packages
 /// with unavailable sources are skipped and listed in the summary.
 ///
@@ -114,7 +121,7 @@ pub struct Request<'a> {
 /// The request or the data files are invalid, a prerequisite is missing on this machine, or a package failed to build.
 pub fn build(request: &Request<'_>, observe: &(dyn Fn(BuildEvent) + Sync)) -> Result<Summary, BuildError> {
     let (release, distro) = load(request, observe)?;
-    let named = if request.explain.is_empty() { request.packages } else { request.explain };
+    let named = request.named();
     let (mut requested, mut left_out) = release.requested(named, request.sources);
     left_out.extend(own_package::exclude_if_unsupported(
         &mut requested,
@@ -167,6 +174,13 @@ pub fn build(request: &Request<'_>, observe: &(dyn Fn(BuildEvent) + Sync)) -> Re
         run.publish()?;
         observe(BuildEvent::Published { directory: place.directory.clone() });
     }
+    for package in jobs.iter().filter(|job| job.spec.is_unlicensed()).map(|job| &job.package) {
+        let message = format!(
+            "{package} has no licence, so its packages may not be published: use them only on your own hosts \
+             (docs/distributing.md#publishing)"
+        );
+        observe(BuildEvent::Note { message });
+    }
     Ok(run.summary(missing))
 }
 
@@ -198,11 +212,12 @@ fn load(
     } else {
         distro
     };
-    let notes = release.choose_versions(request.sources, request.out)?;
+    let (named, options) = (request.named(), request.sources);
+    let notes = release.choose_versions(named, options, request.out)?;
     let release = release.on(&distro);
-    release.check_overrides(request.sources)?;
+    release.check_overrides(options)?;
     for message in
-        [notes, release.replaced_files(request.sources), release.unpinned_files(request.sources)].concat()
+        [notes, release.replaced_files(named, options), release.unpinned_files(named, options)].concat()
     {
         observe(BuildEvent::Note { message });
     }

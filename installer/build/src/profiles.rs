@@ -229,6 +229,18 @@ fn machines_are_recognised_by_what_they_say_of_themselves() {
     }
 }
 
+#[test]
+fn net_modules_is_marked_as_unlicensed() {
+    let data = Data::built_in();
+    let distro = Distro::load(&data, "debian12").unwrap();
+    for release in releases(&data) {
+        let release = release.on(&distro);
+        let spec =
+            render(&data, &release, &distro, &"net-modules".parse().unwrap(), &["s".to_owned()]).unwrap();
+        assert_eq!(spec.is_unlicensed(), release.name != "lab", "{}", release.name);
+    }
+}
+
 /// The ZooKeeper client comes from the distribution where available, and otherwise from the Mesos source: archive,
 /// build requirement, patch and configure option must change together.
 #[test]

@@ -37,16 +37,16 @@ impl Release {
         Ok(())
     }
 
-    /// Returns a note for each source whose file differs from the known upstream file. The source's `default_sha256`
-    /// identifies the known file; the operator can choose another with `--source` or the lock file.
-    pub fn replaced_files(&self, options: &Options) -> Vec<String> {
-        let sources = self.sources(&[]).unwrap_or_default();
+    /// Returns a note for each source of `packages` whose file differs from the known upstream file. The source's
+    /// `default_sha256` identifies the known file; the operator can choose another with `--source` or the lock file.
+    pub fn replaced_files(&self, packages: &[String], options: &Options) -> Vec<String> {
+        let sources = self.sources(packages).unwrap_or_default();
         sources.iter().filter_map(|wanted| replacement(wanted, options)).collect()
     }
 
-    /// Returns a note for each supplied file that neither the release nor the lock file pins.
-    pub(crate) fn unpinned_files(&self, options: &Options) -> Vec<String> {
-        let sources = self.sources(&[]).unwrap_or_default();
+    /// Returns a note for each supplied file of `packages` that neither the release nor the lock file pins.
+    pub(crate) fn unpinned_files(&self, packages: &[String], options: &Options) -> Vec<String> {
+        let sources = self.sources(packages).unwrap_or_default();
         sources.iter().filter_map(|wanted| unpinned(wanted, options)).collect()
     }
 
@@ -68,9 +68,9 @@ impl Release {
                         if !is_pinned(source, options) && !options.overrides.contains_key(name) =>
                     {
                         format!(
-                            "calico-mesos-install sources lock --release {}, or pass --source \
+                            "calico-mesos-install sources lock --release {}{}, or pass --source \
                              {name}=ARCHIVE",
-                            self.name
+                            self.name, options.repeated
                         )
                     }
                     _ => return None,
@@ -211,6 +211,7 @@ mod tests {
                 offline: true,
                 lock: crate::sources::Lock::default(),
                 lock_file: store.join("sources.lock"),
+                repeated: String::new(),
             };
             let wanted = release.sources(&[name.to_owned()]).unwrap();
             for (content, is_program) in
@@ -218,14 +219,15 @@ mod tests {
             {
                 fs_err::write(store.join(name), content).unwrap();
                 assert_eq!(
-                    crate::sources::obtain(&data, &wanted[0], &options).is_ok(),
+                    crate::sources::obtain(&data, &wanted[0], &options, &false.into(), &|_| {}).is_ok(),
                     is_program,
                     "{name}: {content}"
                 );
             }
-            assert!(release.unpinned_files(&options).concat().contains("sources lock --release 0.28"));
+            assert!(release.unpinned_files(&[], &options).concat().contains("sources lock --release 0.28"));
+            assert_eq!(release.unpinned_files(&["etcd".to_owned()], &options), [""; 0]);
             crate::sources::record(&data, &wanted, &options.clone(), 1, &mut options.lock, &|_| {}).unwrap();
-            assert_eq!(release.unpinned_files(&options), [""; 0]);
+            assert_eq!(release.unpinned_files(&[], &options), [""; 0]);
         }
     }
 
@@ -245,6 +247,7 @@ mod tests {
             offline: true,
             lock: crate::sources::Lock::default(),
             lock_file: store.join("sources.lock"),
+            repeated: String::new(),
         };
         let left = |named: &[&str], options: &Options| {
             let named: Vec<_> = named.iter().map(ToString::to_string).collect();

@@ -24,6 +24,13 @@ pub struct RenderedSpec {
     pub bundled: Vec<Bundled>,
 }
 
+impl RenderedSpec {
+    /// Whether upstream grants no licence for the package's code.
+    pub(super) fn is_unlicensed(&self) -> bool {
+        self.text.lines().any(|line| line.starts_with("License:") && line.contains("LicenseRef-none"))
+    }
+}
+
 #[derive(Serialize, JsonSchema)]
 struct SpecContext<'a> {
     package: PackageContext<'a>,

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::{BuildError, BuildEvent, Release, Request};
-use crate::sources::{self, SourceError, SourceFile, SourceRequest};
+use crate::sources::{self, SourceError, SourceEvent, SourceFile, SourceRequest};
 use model::PackageName;
 use model::diagnostic::{Explain as _, Explanation};
 
@@ -33,13 +33,18 @@ pub(super) fn obtain<'a>(
 ) -> Result<Supply<'a>, BuildError> {
     let (mut supply, mut errors, mut events) = (Supply::default(), Vec::new(), Vec::new());
     let mut is_refused = false;
+    let waiting = |event| {
+        if let SourceEvent::SourceWaiting { source, reason } = event {
+            observe(BuildEvent::Note { message: format!("waiting for source `{source}`: {reason}") });
+        }
+    };
     for package in packages {
         let Some(recipe) = release.packages.get(*package) else { continue };
         let (mut files, mut problems) = (Vec::new(), Vec::new());
         for (name, source) in &recipe.sources {
             let wanted =
                 SourceRequest { release: &release.name, package, version: &recipe.version, name, source };
-            match sources::obtain(request.data, &wanted, request.sources) {
+            match sources::obtain(request.data, &wanted, request.sources, request.cancel, &waiting) {
                 Ok(obtained) => files.extend(obtained),
                 Err(error @ (SourceError::Unavailable { .. } | SourceError::Unreachable { .. })) => {
                     let is_given = request.sources.overrides.contains_key(name);
@@ -48,6 +53,7 @@ pub(super) fn obtain<'a>(
                     problems.push(problem.clone());
                     errors.push((problem, matches!(error, SourceError::Unreachable { .. })));
                 }
+                Err(SourceError::Interrupted) => return Err(BuildError::Interrupted),
                 Err(error) => return Err(error.into()),
             }
         }

@@ -13,12 +13,18 @@ use repository::PackageSet;
 impl Release {
     /// Switches a package to its former version if there is evidence that the operator uses that version. The evidence
     /// comes from the command line, the lock file, and existing builds in the output directory `out`. Returns a note
-    /// for each switched package.
+    /// for each switched package that a build of `packages` selects.
     ///
     /// # Errors
     /// `--package-version` specifies a package or version that the release does not have.
-    pub fn choose_versions(&mut self, options: &Options, out: &Utf8Path) -> Result<Vec<String>, BuildError> {
+    pub fn choose_versions(
+        &mut self,
+        packages: &[String],
+        options: &Options,
+        out: &Utf8Path,
+    ) -> Result<Vec<String>, BuildError> {
         self.check_versions(options)?;
+        let selected: Vec<_> = self.select(packages).unwrap_or_default().into_iter().cloned().collect();
         let mut notes = Vec::new();
         for (name, recipe) in &mut self.packages {
             let Some(former) = recipe.former.take() else { continue };
@@ -35,11 +41,12 @@ impl Release {
                 Evidence::Named => "--source selects that version".to_owned(),
                 Evidence::Chosen => "--package-version selects that version".to_owned(),
             };
-            notes.push(format!(
+            let note = format!(
                 "keeping {name} at version {}, because {reason}; to switch to the current default \
                  version, pass --package-version {name}={}",
                 former.version, recipe.version
-            ));
+            );
+            notes.extend(selected.contains(name).then_some(note));
             (recipe.version, recipe.sources) = (former.version, former.sources);
         }
         Ok(notes)

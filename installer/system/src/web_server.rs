@@ -17,6 +17,8 @@ pub enum Answer {
     Endless(usize, Duration),
     /// A redirect to this URL.
     Redirect(String),
+    /// An empty response with this status, which further header lines may follow.
+    Status(&'static str),
 }
 
 #[derive(Default)]
@@ -24,6 +26,8 @@ struct State {
     answers: BTreeMap<String, Answer>,
     /// The requests so far, each as `path` or `path range`.
     asked: Vec<String>,
+    /// The `Authorization` header that requests must have.
+    authorization: Option<&'static str>,
 }
 
 /// The server. It runs until the test process exits.
@@ -54,15 +58,30 @@ impl Server {
         format!("{}{path}", self.url)
     }
 
+    /// The host and port.
+    pub fn address(&self) -> &str {
+        self.url.trim_start_matches("http://")
+    }
+
+    /// Responds with 401 to requests without this `Authorization` header.
+    pub fn require(&self, authorization: &'static str) {
+        self.state.lock().unwrap().authorization = Some(authorization);
+    }
+
     /// The requests so far: the path, and the range if one was requested.
     pub fn asked(&self) -> Vec<String> {
         self.state.lock().unwrap().asked.clone()
     }
 
     fn serve(&self, mut stream: TcpStream) -> std::io::Result<()> {
-        let mut lines = BufReader::new(stream.try_clone()?).lines();
+        let mut reader = BufReader::new(stream.try_clone()?);
+        // skopeo first tries TLS.
+        if !reader.fill_buf()?.first().is_some_and(u8::is_ascii_uppercase) {
+            return Ok(());
+        }
+        let mut lines = reader.lines();
         let path = lines.next().unwrap()?.split(' ').nth(1).unwrap().to_owned();
-        let (mut range, mut if_range) = (None, String::new());
+        let (mut range, mut if_range, mut authorization) = (None, String::new(), String::new());
         for line in lines {
             let line = line?;
             let (name, value) = line.split_once(": ").unwrap_or((&line, ""));
@@ -70,20 +89,26 @@ impl Server {
                 "" => break,
                 "range" => range = Some(value.to_owned()),
                 "if-range" => if_range = value.to_owned(),
+                "authorization" => authorization = value.to_owned(),
                 _ => {}
             }
         }
         let mut state = self.state.lock().unwrap();
         state.asked.push(format!("{path} {}", range.as_deref().unwrap_or_default()).trim().to_owned());
-        let answer = state.answers.get(&path).cloned();
-        if let Some(Answer::Cut(bytes, tag, _)) = &answer {
+        let answer = match state.authorization {
+            Some(required) if required != authorization => {
+                Answer::Status("401 Unauthorized\r\nWWW-Authenticate: Basic realm=\"test\"")
+            }
+            _ => state.answers.get(&path).cloned().unwrap_or(Answer::Status("404 Not Found")),
+        };
+        if let Answer::Cut(bytes, tag, _) = &answer {
             state.answers.insert(path, Answer::File(bytes.clone(), tag));
         }
         drop(state);
         let (bytes, tag, limit) = match answer {
-            Some(Answer::File(bytes, tag)) => (bytes, tag, usize::MAX),
-            Some(Answer::Cut(bytes, tag, limit)) => (bytes, tag, limit),
-            Some(Answer::Endless(count, pause)) => {
+            Answer::File(bytes, tag) => (bytes, tag, usize::MAX),
+            Answer::Cut(bytes, tag, limit) => (bytes, tag, limit),
+            Answer::Endless(count, pause) => {
                 write!(stream, "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n")?;
                 let (begun, bytes) = (Instant::now(), vec![b'x'; count]);
                 let mut rest = (64 << 20) / count;
@@ -95,17 +120,14 @@ impl Server {
                 }
                 return Ok(());
             }
-            Some(Answer::Redirect(to)) => {
+            Answer::Redirect(to) => {
                 return write!(
                     stream,
                     "HTTP/1.1 302 Found\r\nLocation: {to}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
                 );
             }
-            None => {
-                return write!(
-                    stream,
-                    "HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
-                );
+            Answer::Status(status) => {
+                return write!(stream, "HTTP/1.1 {status}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n");
             }
         };
         let start = range

@@ -9,7 +9,7 @@ use super::event::SourceLocation;
 use super::file::{Content, digest_of};
 use super::git::{self, GitError, Repository};
 use super::store::Store;
-use super::{Mirror, Obtained, Options, Origin, SourceError, SourceFile, tree};
+use super::{Mirror, Obtained, Options, Origin, SourceError, SourceFile, Url, tree};
 use local::program;
 use model::Digest;
 use model::diagnostic::Explanation;
@@ -20,7 +20,7 @@ const ENDINGS: [&str; 6] = [".tar", ".tar.gz", ".tgz", ".tar.bz2", ".tar.xz", ".
 /// Obtains the files of `commit` as an archive.
 pub(super) fn obtain(
     context: &Context<'_>,
-    url: &str,
+    url: &Url,
     commit: &str,
     exclude: &BTreeSet<Utf8PathBuf>,
 ) -> Result<Obtained, SourceError> {
@@ -50,7 +50,7 @@ fn open(path: &Utf8Path) -> Result<Option<Repository<'_>>, SourceError> {
 
 struct WantedCommit<'a> {
     context: &'a Context<'a>,
-    url: &'a str,
+    url: &'a Url,
     commit: &'a str,
     exclude: &'a BTreeSet<Utf8PathBuf>,
     store: Store,
@@ -61,6 +61,7 @@ impl WantedCommit<'_> {
     /// directory or an archive.
     fn given(&self, path: &Utf8Path) -> Result<Obtained, SourceError> {
         if let Some(repository) = open(path)? {
+            let _lock = self.lock()?;
             return self.archive(&repository, SourceLocation::Local);
         }
         if path.is_dir() {
@@ -110,6 +111,7 @@ impl WantedCommit<'_> {
     fn found(&self) -> Result<Obtained, SourceError> {
         let (context, name) = (self.context, self.context.wanted.name);
         let directory = self.directory()?;
+        let _lock = self.lock()?;
         if self.archive_path()?.exists() {
             return self.file(SourceLocation::Store);
         }
@@ -122,9 +124,17 @@ impl WantedCommit<'_> {
         }
         context.search(&format!("commit {} of {}", self.commit, self.url), |mirror| match mirror {
             Some(Mirror::Directory(directory)) => self.mirrored(directory, &file),
-            Some(Mirror::Url(url)) => self.fetched(&own, &format!("{url}/{file}"), SourceLocation::Mirror),
+            Some(Mirror::Url(url)) => self.fetched(&own, &url.join(&file), SourceLocation::Mirror),
             None => self.fetched(&own, self.url, SourceLocation::Upstream),
         })
+    }
+
+    /// Locks the cache's repository and archives of this source, unless the wanted archive exists.
+    fn lock(&self) -> Result<Option<local::Lock>, SourceError> {
+        if self.archive_path()?.exists() {
+            return Ok(None);
+        }
+        self.context.lock(&format!("{}.git", self.context.wanted.name))
     }
 
     /// Obtains the commit from the git repository named `file` in the local mirror `directory`.
@@ -140,14 +150,15 @@ impl WantedCommit<'_> {
         Err(self.context.wanted.unavailable(problem))
     }
 
-    fn fetched(&self, own: &Utf8Path, from: &str, how: SourceLocation) -> Result<Obtained, SourceError> {
+    fn fetched(&self, own: &Utf8Path, from: &Url, how: SourceLocation) -> Result<Obtained, SourceError> {
         self.context.started(from);
         let repository = git::fetch(own, from, self.commit).map_err(|error| match error {
-            GitError::Problem(problem) => {
-                self.context.wanted.unreachable(problem.prefixed(format!("cannot reach {from}: ")))
+            GitError::Fetch(message, retry) => {
+                GitError::Fetch(format!("cannot reach {from}: {message}"), retry)
             }
-            error => self.error(error, own),
-        })?;
+            error => error,
+        });
+        let repository = repository.map_err(|error| self.error(error, own))?;
         self.archive(&repository, how)
     }
 
@@ -193,7 +204,7 @@ impl WantedCommit<'_> {
                 )))
             }
             Ok(_) => Ok(digest),
-            Err(_) => match fs_err::write(&note, format!("{digest}\n")) {
+            Err(_) => match local::replace(&note, format!("{digest}\n").as_bytes(), 0o644) {
                 Ok(()) => Ok(digest),
                 Err(error) => Err(SourceError::io(format!("writing {note}"), error)),
             },
@@ -213,6 +224,7 @@ impl WantedCommit<'_> {
     fn error(&self, error: GitError, repository: &Utf8Path) -> SourceError {
         match error {
             GitError::Problem(problem) => self.context.wanted.unavailable(problem),
+            GitError::Fetch(message, retry) => self.context.wanted.unreachable(message, retry),
             GitError::Process(error) => error.into(),
             GitError::Io(error) => {
                 SourceError::io(format!("archiving commit {} of {repository}", self.commit), error)

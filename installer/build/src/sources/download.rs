@@ -4,24 +4,26 @@ use std::io::{self, Read as _, Write as _};
 use std::time::{Duration, Instant};
 
 use camino::Utf8Path;
+use ureq::config::RedirectAuthHeaders;
 use ureq::http::{Response, StatusCode, header};
-use ureq::tls::{RootCerts, TlsConfig, TlsProvider};
+use ureq::tls::{PemItem, RootCerts, TlsConfig, TlsProvider, parse_pem};
 use ureq::{Agent, Proxy};
 
 use super::limits::SLOWEST;
+use super::{Retry, Url, trust};
 use local::proxy;
 
-/// The maximum number of retries. A download is retried only if the last attempt made progress.
+/// How often a download continues at once after an attempt that made progress.
 const ATTEMPTS: u32 = 6;
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum DownloadError {
     /// The server is unreachable, or the connection was lost.
     #[error("{0}")]
-    Unreachable(String),
+    Unreachable(String, Option<Retry>),
     /// The server responded with an error status.
     #[error("the server responded with {0}")]
-    Status(StatusCode),
+    Status(StatusCode, Option<Retry>),
     /// The file is longer than the size limit, which is given in bytes.
     #[error("the file is larger than {0} bytes")]
     TooLong(u64),
@@ -30,24 +32,50 @@ pub(super) enum DownloadError {
     Io(#[from] io::Error),
 }
 
-/// An HTTP client for `url`, with the system's trusted certificates and the proxy of the environment.
+impl From<ureq::Error> for DownloadError {
+    fn from(error: ureq::Error) -> Self {
+        use io::ErrorKind::{
+            BrokenPipe, ConnectionAborted, ConnectionRefused, ConnectionReset, UnexpectedEof,
+        };
+        let closed = [BrokenPipe, ConnectionAborted, ConnectionRefused, ConnectionReset, UnexpectedEof];
+        let retry = match &error {
+            ureq::Error::Io(error) if closed.contains(&error.kind()) => Some(Retry::default()),
+            error => Retry::of_message(&error.to_string()),
+        };
+        Self::Unreachable(error.to_string(), retry)
+    }
+}
+
+/// An HTTP client for `url`, with the trusted certificates and the proxy of the environment.
 pub(super) fn agent(url: &str) -> Result<Agent, DownloadError> {
     let scheme = if url.starts_with("https://") { "https" } else { "http" };
     // Leave the proxy address out of the message, because it can contain a password.
-    let invalid = |_| DownloadError::Unreachable(format!("{scheme}_proxy is not a valid proxy address"));
+    let invalid =
+        |_| DownloadError::Unreachable(format!("{scheme}_proxy is not a valid proxy address"), None);
     let proxy =
         proxy::address(scheme).map(|address| with_exceptions(&address)).transpose().map_err(invalid)?;
-    let tls =
-        TlsConfig::builder().provider(TlsProvider::NativeTls).root_certs(RootCerts::PlatformVerifier).build();
+    let tls = TlsConfig::builder().provider(TlsProvider::NativeTls).root_certs(roots()).build();
     let config = Agent::config_builder()
         .proxy(proxy)
         .tls_config(tls)
         .http_status_as_error(false)
+        .redirect_auth_headers(RedirectAuthHeaders::SameHost)
         .timeout_connect(Some(Duration::from_secs(20)))
         .timeout_recv_response(Some(Duration::from_secs(60)))
         .user_agent(concat!("calico-mesos-install/", env!("CARGO_PKG_VERSION")))
         .build();
     Ok(config.into())
+}
+
+fn roots() -> RootCerts {
+    // With `SSL_CERT_DIR`, OpenSSL reads both that directory and the operator's file.
+    let bundle = trust::bundle().filter(|_| std::env::var_os("SSL_CERT_DIR").is_none());
+    let Some(bundle) = bundle else { return RootCerts::PlatformVerifier };
+    let certificates = parse_pem(&bundle).map_while(Result::ok).filter_map(|item| match item {
+        PemItem::Certificate(certificate) => Some(certificate),
+        _ => None,
+    });
+    RootCerts::new_with_certs(&certificates.collect::<Vec<_>>())
 }
 
 /// Returns the proxy at `address`, configured to bypass the hosts in `no_proxy`. Each `no_proxy` entry also covers its
@@ -76,7 +104,7 @@ fn with_exceptions(address: &str) -> Result<Proxy, ureq::Error> {
 /// case nothing is kept.
 pub(super) fn download(
     agent: &Agent,
-    url: &str,
+    url: &Url,
     partial: &Utf8Path,
     limit: u64,
     mut timeout: Duration,
@@ -88,7 +116,7 @@ pub(super) fn download(
         let ended = attempt(agent, url, partial, limit, timeout, progress);
         let (took, received) = (begun.elapsed(), length(partial).saturating_sub(before));
         match ended {
-            Err(DownloadError::Unreachable(_))
+            Err(DownloadError::Unreachable(..))
                 if attempts < ATTEMPTS && received > took.as_secs() * SLOWEST =>
             {
                 attempts += 1;
@@ -114,7 +142,7 @@ fn length(partial: &Utf8Path) -> u64 {
 
 fn attempt(
     agent: &Agent,
-    url: &str,
+    url: &Url,
     partial: &Utf8Path,
     limit: u64,
     timeout: Duration,
@@ -125,14 +153,17 @@ fn attempt(
     // joining parts of two different versions of the file.
     let tag = fs_err::read_to_string(&tag_file).unwrap_or_default();
     let have = if tag.is_empty() { 0 } else { length(partial) };
-    let mut request = agent.get(url).header(header::ACCEPT_ENCODING, "identity");
+    let mut request = agent.get(url.to_string()).header(header::ACCEPT_ENCODING, "identity");
+    if let Some(authorization) = url.authorization() {
+        request = request.header(header::AUTHORIZATION, authorization);
+    }
     if have > 0 {
         request = request.header(header::RANGE, format!("bytes={have}-")).header(header::IF_RANGE, &tag);
     }
     // Reject redirects from HTTPS to HTTP.
     let secure = url.starts_with("https://");
     let request = request.config().https_only(secure).timeout_recv_body(Some(timeout)).build();
-    let answer = request.call().map_err(|error| DownloadError::Unreachable(error.to_string()))?;
+    let answer = request.call()?;
     let (start, mut file) = match answer.status() {
         StatusCode::PARTIAL_CONTENT if starts_at(&answer, have) => {
             (have, fs_err::OpenOptions::new().append(true).open(partial)?)
@@ -147,9 +178,14 @@ fn attempt(
             fs_err::remove_file(&tag_file)?;
             return Err(DownloadError::Unreachable(
                 "the server did not resume the download at the requested offset".to_owned(),
+                Some(Retry::default()),
             ));
         }
-        status => return Err(DownloadError::Status(status)),
+        status => {
+            let after = answer.headers().get(header::RETRY_AFTER).and_then(|value| value.to_str().ok());
+            let retry = Retry::of_status(status.as_u16()).map(|retry| retry.with_header(after));
+            return Err(DownloadError::Status(status, retry));
+        }
     };
     let total = answer.body().content_length().map(|rest| start + rest);
     let mut body = answer.into_body().into_reader();
@@ -159,7 +195,7 @@ fn attempt(
             return Err(DownloadError::TooLong(limit));
         }
         progress(there, total);
-        let count = body.read(&mut buffer).map_err(|error| DownloadError::Unreachable(error.to_string()))?;
+        let count = body.read(&mut buffer).map_err(ureq::Error::from)?;
         if count == 0 {
             break;
         }
@@ -168,7 +204,8 @@ fn attempt(
     }
     match total {
         Some(total) if total != there => {
-            Err(DownloadError::Unreachable(format!("the download stopped after {there} of {total} bytes")))
+            let problem = format!("the download stopped after {there} of {total} bytes");
+            Err(DownloadError::Unreachable(problem, Some(Retry::default())))
         }
         _ => Ok(()),
     }
@@ -198,7 +235,7 @@ mod tests {
     #[test]
     fn a_server_that_stalls_is_given_up() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let url = format!("http://{}/thing", listener.local_addr().unwrap());
+        let url = Url::new(&format!("http://{}/thing", listener.local_addr().unwrap()));
         let server = std::thread::spawn(move || {
             let (mut stream, _) = listener.accept().unwrap();
             stream
@@ -210,7 +247,7 @@ mod tests {
         let partial = Utf8Path::from_path(directory.path()).unwrap().join("partial");
         let ended =
             download(&agent(&url).unwrap(), &url, &partial, 1 << 20, Duration::from_secs(1), &|_, _| {});
-        assert!(matches!(ended, Err(DownloadError::Unreachable(_))), "{ended:?}");
+        assert!(matches!(ended, Err(DownloadError::Unreachable(_, None))), "{ended:?}");
         let (_stream, listener) = server.join().unwrap();
         listener.set_nonblocking(true).unwrap();
         assert!(listener.accept().is_err(), "there was another attempt");

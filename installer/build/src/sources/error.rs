@@ -3,6 +3,7 @@
 use camino::Utf8PathBuf;
 
 use super::lock::Changed;
+use super::retry::Retry;
 use data::DataError;
 use local::IoError;
 use local::program::ProgramError;
@@ -27,7 +28,11 @@ pub enum SourceError {
         name: String,
         /// Each location that was tried and its error, joined into one line.
         problem: Explanation,
+        /// Set if the failure is temporary.
+        retry: Option<Retry>,
     },
+    #[error("interrupted")]
+    Interrupted,
     /// A file differs from its record in the lock file.
     #[error(transparent)]
     Changed(#[from] Changed),
@@ -53,7 +58,7 @@ impl Explain for SourceError {
             Self::Process(inner) => inner.explanation(),
             Self::Io(inner) => inner.explanation(),
             Self::Modified(_) => Explanation::new(self.to_string(), "run the command again"),
-            Self::Changed(..) => Explanation::of(self),
+            Self::Changed(..) | Self::Interrupted => Explanation::of(self),
         }
     }
 }

@@ -26,6 +26,13 @@ pub enum SourceEvent {
         /// The total number of bytes, if the server sends it.
         total: Option<u64>,
     },
+    /// A download waits, after a temporary failure or for another job that uses the same cache.
+    SourceWaiting {
+        /// The source's name.
+        source: String,
+        /// Why it waits, and for how long.
+        reason: String,
+    },
     /// A source is available.
     SourceObtained {
         /// The source's name.

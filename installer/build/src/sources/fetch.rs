@@ -1,5 +1,7 @@
 //! Obtains many sources concurrently.
 
+use std::sync::atomic::AtomicBool;
+
 use super::context::Context;
 use super::event::ObtainedFile;
 use super::{Obtained, Options, SourceError, SourceEvent, SourceRequest};
@@ -23,7 +25,8 @@ pub fn fetch(
     pool.scope_fifo(|scope| {
         for (wanted, result) in wanted.iter().zip(&mut results) {
             scope.spawn_fifo(move |_| {
-                let context = Context { wanted, options, strict: false, observe };
+                let cancel = &AtomicBool::new(false);
+                let context = Context { wanted, options, strict: false, observe, cancel };
                 let obtained = context.obtain(data);
                 observe(event(wanted, &obtained));
                 *result = Some(obtained);

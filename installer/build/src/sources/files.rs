@@ -1,6 +1,6 @@
 //! Downloaded files as sources, verified against their published checksum or the digest in the lock file.
 
-use std::io;
+use std::io::{self, Read as _};
 
 use camino::{Utf8Path, Utf8PathBuf};
 
@@ -11,14 +11,17 @@ use super::file::Content;
 use super::limits::{LARGEST, TIMEOUT};
 use super::source::file_name;
 use super::store::{Store, StoredFile, describe};
-use super::{Mirror, Obtained, Options, Origin, SourceError, SourceFile};
+use super::{Mirror, Obtained, Options, Origin, SourceError, SourceFile, SourceRequest, Url};
 use model::Digest;
 use model::diagnostic::Explanation;
+
+/// The file name extensions of archives.
+const ARCHIVES: [&str; 11] = ["tar", "tgz", "gz", "bz2", "xz", "txz", "zst", "zip", "jar", "rpm", "deb"];
 
 /// Obtains the file at `url` from `--source`, the download cache, a mirror or the URL itself.
 pub(super) fn obtain(
     context: &Context<'_>,
-    url: &str,
+    url: &Url,
     sha256: Option<Digest>,
     file: Option<&str>,
 ) -> Result<Obtained, SourceError> {
@@ -27,10 +30,30 @@ pub(super) fn obtain(
         return wanted.given(path);
     }
     wanted.require_pin()?;
-    if let Some(kept) = wanted.stored().map_err(|error| wanted.io(error))? {
-        return Ok(wanted.obtained(SourceLocation::Store, kept.path, kept.digest));
+    wanted.fetch(|| wanted.stored(), || wanted.downloaded(url, SourceLocation::Upstream))
+}
+
+/// Fails if the file at `path` is a web page although its `name` is that of an archive. Proxies and login portals send
+/// such pages with the status 200. `from` is the file's origin, for the message.
+pub(super) fn reject_web_page(
+    wanted: &SourceRequest<'_>,
+    name: &str,
+    path: &Utf8Path,
+    from: &str,
+) -> Result<(), SourceError> {
+    if !name.rsplit_once('.').is_some_and(|(_, extension)| ARCHIVES.contains(&extension)) {
+        return Ok(());
     }
-    wanted.fetch(|| wanted.downloaded(url, SourceLocation::Upstream))
+    let mut start = Vec::new();
+    let read = fs_err::File::open(path).and_then(|file| file.take(512).read_to_end(&mut start));
+    read.map_err(|source| SourceError::io(format!("reading {path}"), source))?;
+    if !String::from_utf8_lossy(&start).trim_start_matches('\u{feff}').trim_start().starts_with('<') {
+        return Ok(());
+    }
+    Err(wanted.unavailable(Explanation::new(
+        format!("{from} is a web page, not an archive"),
+        "Open it in a browser: a proxy may block the download, or the server may require a login.",
+    )))
 }
 
 /// Whether a download from this URL is protected against tampering, either by TLS or because it stays on this machine.
@@ -47,7 +70,7 @@ pub(super) fn stored_path(url: &str, sha256: Option<Digest>, options: &Options) 
 
 /// Checks that the cached file, if there is one, has the expected digest.
 pub(super) fn verify(
-    wanted: &super::SourceRequest<'_>,
+    wanted: &SourceRequest<'_>,
     url: &str,
     sha256: Option<Digest>,
     options: &Options,
@@ -109,8 +132,8 @@ impl<'a> WantedFile<'a> {
             ),
             format!(
                 "If you trust the current file, record its checksum: calico-mesos-install sources lock \
-                 --release {} {}",
-                self.context.wanted.release, self.context.wanted.package
+                 --release {} {}{}",
+                self.context.wanted.release, self.context.wanted.package, self.context.options.repeated
             ),
         )))
     }
@@ -148,18 +171,26 @@ impl<'a> WantedFile<'a> {
 
     /// Returns the file from the download cache, if an earlier download put it there.
     fn stored(&self) -> io::Result<Option<StoredFile>> {
-        match self.expected.or_else(|| self.store.seen(self.url)) {
-            Some(digest) => self.store.find(digest),
-            None => Ok(None),
-        }
+        let Some(digest) = self.expected.or_else(|| self.store.seen(self.url)) else { return Ok(None) };
+        // Earlier versions of the tool also cached web pages.
+        Ok(self.store.find(digest)?.filter(|file| self.check(file, self.url, SourceLocation::Store).is_ok()))
     }
 
-    /// Fetches the file from a mirror or, failing that, by calling `upstream`. Mirrors are used only for files with a
-    /// known digest.
+    /// Takes the file from the cache by calling `stored`, or fetches it from a mirror or by calling `upstream`. Mirrors
+    /// are used only for files with a known digest.
     pub(super) fn fetch(
         &self,
+        stored: impl Fn() -> io::Result<Option<StoredFile>>,
         upstream: impl Fn() -> Result<Obtained, SourceError>,
     ) -> Result<Obtained, SourceError> {
+        let mut kept = stored().map_err(|error| self.io(error))?;
+        let lock = if kept.is_none() { self.context.lock(self.url)? } else { None };
+        if lock.is_some() {
+            kept = stored().map_err(|error| self.io(error))?;
+        }
+        if let Some(kept) = kept {
+            return Ok(self.obtained(SourceLocation::Store, kept.path, kept.digest));
+        }
         self.context.search(self.url, |mirror| match mirror {
             Some(_) if self.expected.is_none() => {
                 let problem =
@@ -167,9 +198,7 @@ impl<'a> WantedFile<'a> {
                 Err(self.context.wanted.unavailable(problem))
             }
             Some(Mirror::Directory(directory)) => self.copied(directory),
-            Some(Mirror::Url(url)) => {
-                self.downloaded(&format!("{url}/{}", self.name), SourceLocation::Mirror)
-            }
+            Some(Mirror::Url(url)) => self.downloaded(&url.join(self.name), SourceLocation::Mirror),
             None => upstream(),
         })
     }
@@ -183,7 +212,7 @@ impl<'a> WantedFile<'a> {
                 .unavailable(format!("{directory} does not contain {}", self.name)));
         }
         let copy = || {
-            let partial = self.store.partial(path.as_str())?;
+            let partial = self.partial(path.as_str())?;
             fs_err::copy(&path, &partial)?;
             describe(&partial)
         };
@@ -191,10 +220,15 @@ impl<'a> WantedFile<'a> {
         self.kept(file, path.as_str(), SourceLocation::Mirror)
     }
 
-    fn downloaded(&self, from: &str, how: SourceLocation) -> Result<Obtained, SourceError> {
+    /// The path of the unfinished download from `from`. It is specific to this file, and so covered by its lock.
+    fn partial(&self, from: &str) -> io::Result<Utf8PathBuf> {
+        self.store.partial(&if from == self.url { from.to_owned() } else { format!("{} {from}", self.url) })
+    }
+
+    fn downloaded(&self, from: &Url, how: SourceLocation) -> Result<Obtained, SourceError> {
         self.context.started(from);
         let wanted = self.context.wanted;
-        let partial = self.store.partial(from).map_err(|error| self.io(error))?;
+        let partial = self.partial(from).map_err(|error| self.io(error))?;
         let progress = |bytes, total| {
             let source = wanted.name.to_owned();
             (self.context.observe)(SourceEvent::SourceProgress { source, bytes, total });
@@ -203,10 +237,11 @@ impl<'a> WantedFile<'a> {
             agent(from).and_then(|agent| download(&agent, from, &partial, self.limit, TIMEOUT, &progress));
         done.map_err(|error| match error {
             DownloadError::Io(error) => self.io(error),
-            DownloadError::Unreachable(_) => wanted.unreachable(format!("cannot reach {from}: {error}")),
-            DownloadError::Status(_) | DownloadError::TooLong(_) => {
-                wanted.unreachable(format!("{from}: {error}"))
+            DownloadError::Unreachable(_, retry) => {
+                wanted.unreachable(format!("cannot reach {from}: {error}"), retry)
             }
+            DownloadError::Status(_, retry) => wanted.unreachable(format!("{from}: {error}"), retry),
+            DownloadError::TooLong(_) => wanted.unreachable(format!("{from}: {error}"), None),
         })?;
         // The download is complete. Delete the `.tag` file that allows resuming it, so that the next download of this
         // URL starts from the beginning.
@@ -236,7 +271,12 @@ impl<'a> WantedFile<'a> {
         from: &str,
         how: SourceLocation,
     ) -> Result<(), SourceError> {
-        let Some(expected) = self.expected.filter(|expected| *expected != file.digest) else { return Ok(()) };
+        let Some(expected) = self.expected else {
+            return reject_web_page(self.context.wanted, self.name, &file.path, from);
+        };
+        if expected == file.digest {
+            return Ok(());
+        }
         let StoredFile { digest, size, .. } = file;
         let cause = format!(
             "{from} does not match the pinned checksum: its SHA-256 is {digest} ({size} bytes) instead of \

@@ -19,6 +19,8 @@ use tempfile::TempDir;
 
 use super::archive::{Archive, Entry};
 use super::limits::{LARGEST, SLOWEST, TIMEOUT};
+use super::url::without_credentials;
+use super::{Retry, Url, trust};
 use local::program::{self, ProgramError};
 use model::diagnostic::Explanation;
 
@@ -43,6 +45,8 @@ struct File {
 pub(super) enum GitError {
     /// A problem that the operator can fix, with its help.
     Problem(Explanation),
+    /// The fetch failed with this message; temporarily, if there is a `Retry`.
+    Fetch(String, Option<Retry>),
     /// git did not run, or failed unexpectedly.
     Process(ProgramError),
     /// An I/O error while reading git objects or writing the archive.
@@ -250,17 +254,20 @@ timeout 3h git "$@" &
 trap "kill $!" HUP INT TERM
 wait $!"#;
 
-/// Fetches one commit from `url` into the repository at `path`, creating that if needed.
+/// Fetches one commit from `url` into the repository at `path`, creating that if needed. The caller must hold the
+/// lock of that repository.
 ///
 /// # Errors
-/// The fetch failed; the inner error is git's last message.
-pub(super) fn fetch<'a>(path: &'a Utf8Path, url: &str, commit: &str) -> Result<Repository<'a>, GitError> {
+/// The fetch failed.
+pub(super) fn fetch<'a>(path: &'a Utf8Path, url: &Url, commit: &str) -> Result<Repository<'a>, GitError> {
     if Repository::open(path)?.is_none() {
         fs_err::create_dir_all(path)?;
         program::capture(git(&["init", "--quiet", "--bare"]).arg(path), &format!("creating {path}"))?;
     }
     let repository = Repository::open(path)?
         .ok_or_else(|| GitError::Problem(format!("{path} is not a git repository").into()))?;
+    // A git that was killed leaves this file, and no later one fetches while it exists.
+    let _ = fs_err::remove_file(path.join("shallow.lock"));
     // A failed fetch would leave an incomplete pack in the repository. Receive the pack in a temporary directory
     // instead, which is always deleted.
     let received = tempfile::tempdir_in(path)?;
@@ -270,19 +277,21 @@ pub(super) fn fetch<'a>(path: &'a Utf8Path, url: &str, commit: &str) -> Result<R
     fetch
         .args(["-c", LIMITED, "sh", &(LARGEST / 512).to_string()])
         .args(["--git-dir", path.as_str(), "-c", "fetch.unpackLimit=1"])
-        .args(["fetch", "--quiet", "--depth=1", "--no-tags", "--", url, commit])
+        .args(["fetch", "--quiet", "--depth=1", "--no-tags", "--", &url.expose(), commit])
         .env("GIT_OBJECT_DIRECTORY", received.path())
         .env("GIT_ALTERNATE_OBJECT_DIRECTORIES", &repository.objects)
         .env("GIT_HTTP_LOW_SPEED_LIMIT", SLOWEST.to_string())
-        .env("GIT_HTTP_LOW_SPEED_TIME", TIMEOUT.as_secs().to_string());
+        .env("GIT_HTTP_LOW_SPEED_TIME", TIMEOUT.as_secs().to_string())
+        // Only the trace shows `Retry-After`.
+        .envs([("GIT_TRACE_CURL", "1"), ("GIT_TRACE_CURL_NO_DATA", "1")]);
+    if let Some(bundle) = trust::bundle() {
+        let file = received.path().join("ca.pem");
+        fs_err::write(&file, bundle)?;
+        fetch.envs([("GIT_SSL_CAINFO", &file), ("GIT_PROXY_SSL_CAINFO", &file)]);
+    }
     match program::capture(&mut fetch, &format!("fetching {commit} from {url}")) {
         Ok(_) => {}
-        Err(ProgramError::Failed { stderr, .. }) => {
-            let last = stderr.lines().find_map(|line| line.strip_prefix("fatal: "));
-            return Err(GitError::Problem(
-                last.or(stderr.lines().last()).unwrap_or("git printed no error message").into(),
-            ));
-        }
+        Err(ProgramError::Failed { stderr, .. }) => return Err(failure(&stderr)),
         Err(error) => return Err(error.into()),
     }
     let mut files =
@@ -293,6 +302,19 @@ pub(super) fn fetch<'a>(path: &'a Utf8Path, url: &str, commit: &str) -> Result<R
         fs_err::rename(packs.join(file), repository.objects.join("pack").as_std_path().join(file))?;
     }
     Ok(repository)
+}
+
+/// Reads the standard error of a failed fetch, in which messages are mixed with the trace of HTTP requests.
+fn failure(stderr: &str) -> GitError {
+    let (trace, messages): (Vec<_>, Vec<_>) = stderr.lines().partition(|line| line.contains(" http.c:"));
+    let after = trace.iter().rev().find_map(|line| {
+        let (name, value) = line.split_once("<= Recv header: ")?.1.split_once(':')?;
+        name.eq_ignore_ascii_case("retry-after").then_some(value)
+    });
+    let retry = Retry::of_message(&messages.join("\n")).map(|retry| retry.with_header(after));
+    let fatal = messages.iter().find_map(|line| line.strip_prefix("fatal: "));
+    let message = fatal.or(messages.last().copied()).unwrap_or("git printed no error message");
+    GitError::Fetch(without_credentials(message), retry)
 }
 
 /// A running `git cat-file` that returns the contents of objects.

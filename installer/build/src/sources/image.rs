@@ -84,16 +84,13 @@ impl Image<'_> {
     ) -> Result<Obtained, SourceError> {
         file.require_pin()?;
         let store = Store::new(&context.options.store);
-        for digest in self.stored(context.options) {
-            if let Some(kept) = store.find(digest).map_err(|error| file.io(error))? {
-                return Ok(file.obtained(SourceLocation::Store, kept.path, kept.digest));
-            }
-        }
-        file.fetch(|| {
+        let stored =
+            || self.stored(context.options).find_map(|digest| store.find(digest).transpose()).transpose();
+        file.fetch(stored, || {
             context.started(self.name);
             let (_scratch, directory) = file.scratch()?;
             let archive = directory.join("image.tar");
-            let manifest = registry::pull(context.wanted, self.name, pinned, &archive)?;
+            let manifest = registry::pull(context, self.name, pinned, &archive)?;
             let result = match self.inner(context, &archive, self.name, &directory)? {
                 Some(inner) => inner,
                 None => describe(&archive).map_err(|error| file.io(error))?,
@@ -126,7 +123,7 @@ impl Image<'_> {
         let target = directory.join("inner");
         let extract = || {
             let Some(image) = ImageArchive::open(archive)? else { return Ok(None) };
-            image.extract(path, &target)?;
+            image.extract(path, context.wanted.version, &target)?;
             describe(&target).map(Some)
         };
         extract()

@@ -75,14 +75,19 @@ impl<'a> ImageArchive<'a> {
         Ok(Some(Self { path, layers: image.layers.iter().map(place).collect::<Result<_, _>>()? }))
     }
 
-    /// Copies the image's file `inner` to `target`.
-    pub(super) fn extract(&self, inner: &str, target: &Utf8Path) -> io::Result<()> {
+    /// Copies the image's file `inner` to `target`. If it is missing and its name contains `version`, the only file
+    /// with another version in that place is taken.
+    pub(super) fn extract(&self, inner: &str, version: &str, target: &Utf8Path) -> io::Result<()> {
         let mut tree = Tree::new();
         for layer in &self.layers {
             self.read(*layer, |entries| stack(&mut tree, *layer, entries))?;
         }
         let missing = || io::Error::other(format!("the image has no file {inner}"));
-        let (layer, number) = find(&tree, Path::new(inner)).ok_or_else(missing)?;
+        let found = match find(&tree, Path::new(inner)) {
+            None => other_version(&tree, inner, version)?,
+            found => found,
+        };
+        let (layer, number) = found.ok_or_else(missing)?;
         self.read(layer, |mut entries| {
             let mut entry = entries.nth(number).ok_or_else(missing)??;
             if entry.size() > LARGEST {
@@ -168,8 +173,36 @@ fn empty<T>(tree: &mut Tree<T>, directory: &Path) {
     }
 }
 
-/// Looks up the regular file at `path` in `tree`. Symbolic links are resolved inside the tree, never on this machine.
+/// Looks up the file whose name differs from that of `inner` only in the version, such as `web-1.2-SNAPSHOT.jar` for
+/// `web-1.2.jar`. Several such files are an error.
+fn other_version<T: Copy>(tree: &Tree<T>, inner: &str, version: &str) -> io::Result<Option<T>> {
+    let (directory, name) = inner.rsplit_once('/').unwrap_or(("", inner));
+    let Some(((prefix, suffix), directory)) =
+        name.split_once(version).zip(resolve(tree, Path::new(directory)))
+    else {
+        return Ok(None);
+    };
+    let candidates: BTreeMap<_, _> = (tree.keys().filter(|path| path.parent() == Some(&*directory)))
+        .filter_map(|path| Some((path.file_name()?.to_str()?, path)))
+        .filter(|(name, _)| name.strip_prefix(prefix).is_some_and(|rest| rest.ends_with(suffix)))
+        .filter_map(|(name, path)| Some((name, find(tree, path)?)))
+        .collect();
+    if candidates.len() > 1 {
+        let names: Vec<_> = candidates.keys().take(10).collect();
+        return Err(io::Error::other(format!(
+            "the image has no file {inner}, but several like it: {names:?}"
+        )));
+    }
+    Ok(candidates.into_values().next())
+}
+
+/// Looks up the regular file at `path` in `tree`.
 fn find<T: Copy>(tree: &Tree<T>, path: &Path) -> Option<T> {
+    if let Node::File(file) = tree.get(&resolve(tree, path)?)? { Some(*file) } else { None }
+}
+
+/// Resolves the symbolic links in `path` inside the tree, never on this machine.
+fn resolve<T>(tree: &Tree<T>, path: &Path) -> Option<PathBuf> {
     let mut path = path.to_owned();
     'links: for _ in 0..LINKS {
         let (mut reached, mut parts) = (PathBuf::new(), path.components());
@@ -185,7 +218,7 @@ fn find<T: Copy>(tree: &Tree<T>, path: &Path) -> Option<T> {
                 continue 'links;
             }
         }
-        return if let Node::File(file) = tree.get(&reached)? { Some(*file) } else { None };
+        return Some(reached);
     }
     None
 }
@@ -228,7 +261,7 @@ mod tests {
         let [path, target] =
             ["image", "file"].map(|name| Utf8Path::from_path(temporary.path()).unwrap().join(name));
         fs_err::write(&path, archive).unwrap();
-        ImageArchive::open(&path).ok()??.extract(inner, &target).ok()?;
+        ImageArchive::open(&path).ok()??.extract(inner, "1.2", &target).ok()?;
         Some(fs_err::read(target).unwrap())
     }
 
@@ -261,6 +294,17 @@ mod tests {
                 assert_eq!(extract(&image, path).as_deref(), text.map(str::as_bytes), "{path}");
             }
         }
+    }
+
+    #[test]
+    fn a_file_is_found_under_another_version_if_there_is_only_one() {
+        let others = [("t/web-1.2.pom", ""), ("t/lib/web-1.1.jar", ""), ("app", "-> t")];
+        let found = |files: &[(&str, &str)]| extract(&image(&others, files), "/app/web-1.2.jar");
+        let snapshot = ("t/web-1.2-SNAPSHOT.jar", "snapshot");
+        assert_eq!(found(&[snapshot]).unwrap(), b"snapshot");
+        assert_eq!(found(&[snapshot, ("t/web-1.2.jar", "exact")]).unwrap(), b"exact");
+        assert_eq!(found(&[snapshot, ("t/web-1.3.jar", "later")]), None);
+        assert_eq!(found(&[]), None);
     }
 
     #[test]

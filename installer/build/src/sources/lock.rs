@@ -16,6 +16,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::Url;
 use model::{Digest, Format, LaterFormat};
 
 use model::diagnostic::{Diagnostics, Document, Explain, Explanation, Source};
@@ -114,11 +115,12 @@ impl Lock {
     /// The file is invalid (all errors are listed), or it has a newer format.
     pub fn parse(source: &Source) -> Result<Self, LockError> {
         let later = |later| LockError::Later(source.name().to_owned(), later);
-        let files = match FORMAT.of_toml(source.text()).map_err(later)? {
+        let files: BTreeMap<String, Locked> = match FORMAT.of_toml(source.text()).map_err(later)? {
             1 => Document::read_whole(source)?,
             _ => Document::read_whole::<Stored>(source)?.files,
         };
-        Ok(Self { files })
+        // Earlier versions of the tool recorded URLs with their credentials.
+        Ok(Self { files: files.into_iter().map(|(url, file)| (Url::new(&url).to_string(), file)).collect() })
     }
 
     /// Returns the lock file's record for `url`, if there is one.
@@ -196,6 +198,15 @@ mod tests {
         let diagnostic =
             Lock::parse(&Source::new("sources.lock", text)).unwrap_err().explanation().to_string();
         assert!(diagnostic.starts_with("sources.lock:2:"), "{diagnostic}");
+    }
+
+    #[test]
+    fn a_record_with_credentials_is_kept_without_them() {
+        let text =
+            format!("[\"https://ci:secret@a.example/x\"]\nsha256 = \"{}\"\nsize = 3\n", Digest::of("old"));
+        let lock = Lock::parse(&Source::new("sources.lock", text)).unwrap();
+        assert_eq!(lock.get("https://a.example/x"), Some(seen("old")));
+        assert!(!lock.text().contains("secret"));
     }
 
     proptest! {

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::io::Read as _;
+use std::sync::atomic::AtomicBool;
 
 use camino::Utf8Path;
 
@@ -13,14 +14,14 @@ use super::given::{self, given_key, given_path, in_a_directory};
 use super::image_name::Image;
 use super::store::Store;
 use super::{
-    LockOrigin, Locked, Obtained, Options, Origin, Source, SourceError, SourceFile, SourceRequest, apt,
-    commit, files, own_program, tree,
+    LockOrigin, Locked, Obtained, Options, Origin, Source, SourceError, SourceEvent, SourceFile,
+    SourceRequest, apt, commit, files, own_program, tree,
 };
 use data::Data;
 use model::Digest;
 use model::diagnostic::Explanation;
 
-/// Obtains a source for a build; existing downloads are reused.
+/// Obtains a source for a build; existing downloads are reused. Setting `cancel` interrupts waiting.
 ///
 /// # Errors
 /// The source is unavailable or has no known digest.
@@ -28,8 +29,10 @@ pub fn obtain(
     data: &Data,
     wanted: &SourceRequest<'_>,
     options: &Options,
+    cancel: &AtomicBool,
+    observe: &(dyn Fn(SourceEvent) + Sync),
 ) -> Result<Vec<SourceFile>, SourceError> {
-    let context = Context { wanted, options, strict: true, observe: &|_| {} };
+    let context = Context { wanted, options, strict: true, observe, cancel };
     Ok(context.obtain(data)?.files)
 }
 
@@ -112,7 +115,8 @@ pub(crate) fn unpinned(wanted: &SourceRequest<'_>, options: &Options) -> Option<
     (needs_lock && !is_pinned(source, options)).then(|| {
         format!(
             "{path} is not pinned, so a later build would accept any other file. To pin it, run: \
-             calico-mesos-install sources lock --release {release} {package} --source {name}={path}"
+             calico-mesos-install sources lock --release {release} {package} --source {name}={path}{}",
+            options.repeated
         )
     })
 }
@@ -138,6 +142,7 @@ pub fn given_file(
     let (Some(path), Some(file)) = (path, wanted.source.file()) else { return Ok(None) };
     let metadata =
         fs_err::metadata(&path).map_err(|source| SourceError::io(format!("reading {path}"), source))?;
+    files::reject_web_page(wanted, &file, &path, path.as_str())?;
     let from = Some(LockOrigin::Operator);
     Ok(Some((
         given_key(&file),
@@ -154,7 +159,7 @@ pub fn verify(data: &Data, wanted: &SourceRequest<'_>, options: &Options) -> Res
     if let Source::Download { url, .. } = wanted.source {
         files::verify(wanted, url, checksum(wanted, &options), &options)?;
     }
-    obtain(data, wanted, &options).map(drop)
+    obtain(data, wanted, &options, &AtomicBool::new(false), &|_| {}).map(drop)
 }
 
 impl Context<'_> {

@@ -6,8 +6,8 @@ use camino::Utf8PathBuf;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use super::SourceError;
 use super::image_name::{self, Image};
+use super::{Retry, SourceError, Url, trust};
 use model::diagnostic::{Explain as _, Explanation};
 use model::{Digest, PackageName};
 
@@ -37,7 +37,8 @@ pub enum Source {
     /// A commit of a git repository.
     Git {
         /// The repository's URL.
-        url: String,
+        #[schemars(with = "String")]
+        url: Url,
         /// The commit ID, as 40 hexadecimal digits.
         commit: String,
         /// Files and directories to omit from the archive.
@@ -53,7 +54,8 @@ pub enum Source {
     /// A file at a URL.
     Download {
         /// The URL.
-        url: String,
+        #[schemars(with = "String")]
+        url: Url,
         /// The SHA-256 checksum that upstream publishes. If upstream publishes none, omit this key: the lock file then
         /// records the checksum. Never invent a value.
         sha256: Option<Digest>,
@@ -102,7 +104,7 @@ impl Source {
     /// such a key.
     pub fn lock_key(&self) -> Option<String> {
         match self {
-            Self::Download { url, sha256: None, .. } => Some(url.clone()),
+            Self::Download { url, sha256: None, .. } => Some(url.to_string()),
             _ => self.image().map(|image| image.key),
         }
     }
@@ -265,8 +267,10 @@ impl SourceRequest<'_> {
         SourceError::Unavailable { package, name, problem: problem.into() }
     }
 
-    pub(super) fn unreachable(&self, problem: impl Into<Explanation>) -> SourceError {
+    /// The error for a failed download. `retry` is set if the failure is temporary.
+    pub(super) fn unreachable(&self, message: String, retry: Option<Retry>) -> SourceError {
         let (package, name) = (self.package.clone(), self.name.to_owned());
-        SourceError::Unreachable { package, name, problem: problem.into() }
+        let help = retry.map_or_else(|| trust::help(&message), Retry::help);
+        SourceError::Unreachable { package, name, problem: Explanation { help, ..message.into() }, retry }
     }
 }

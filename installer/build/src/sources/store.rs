@@ -4,14 +4,17 @@
 //! STORE/sha256/<digest>       a file
 //! STORE/seen/<digest>         named by a URL's digest; holds the digest of the file last downloaded from that URL
 //! STORE/partial/<digest>      named by a URL's digest; an unfinished download, with the file's version in `.tag`
+//! STORE/locks/<digest>        locked by the job that fetches a source
 //! STORE/git/NAME.git          a repository with the fetched commits
 //! STORE/git/NAME-…-COMMIT….tar  the archive of a commit
 //! ```
 
 use std::io;
+use std::os::unix::fs::PermissionsExt as _;
 
 use camino::{Utf8Path, Utf8PathBuf};
 
+use local::Lock;
 use model::Digest;
 
 /// The download cache for sources.
@@ -36,11 +39,13 @@ impl Store {
     /// Opens the file with this digest. A damaged file is deleted.
     pub(super) fn find(&self, digest: Digest) -> io::Result<Option<StoredFile>> {
         let path = self.path(digest);
-        match describe(&path) {
-            Ok(kept) if kept.digest == digest => Ok(Some(kept)),
-            Ok(_) => fs_err::remove_file(&path).map(|()| None),
+        let found = describe(&path).and_then(|kept| match kept.digest == digest {
+            true => Ok(Some(kept)),
+            false => fs_err::remove_file(&path).map(|()| None),
+        });
+        match found {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(error),
+            found => found,
         }
     }
 
@@ -65,7 +70,20 @@ impl Store {
     /// Records `digest` as the digest of the file that was last downloaded from `url`.
     pub(super) fn remember(&self, url: &str, digest: Digest) -> io::Result<()> {
         fs_err::create_dir_all(self.directory.join("seen"))?;
-        fs_err::write(self.of_url("seen", url), format!("{digest}\n"))
+        local::replace(&self.of_url("seen", url), format!("{digest}\n").as_bytes(), 0o644)
+    }
+
+    /// Locks the entries for `key`; `None` if another job holds the lock.
+    pub(super) fn try_lock(&self, key: &str) -> io::Result<Option<Lock>> {
+        let directory = self.directory.join("locks");
+        fs_err::create_dir_all(&directory)?;
+        let mode = fs_err::metadata(&directory)?.permissions().mode() & 0o666;
+        let mut lock = Lock::try_take(&self.of_url("locks", key))?;
+        if let Some(lock) = &mut lock {
+            // Admit all users who can write to the cache. This fails if one of the others created the file.
+            let _ = lock.file().set_permissions(std::fs::Permissions::from_mode(mode));
+        }
+        Ok(lock)
     }
 
     /// The path of a URL's partial download.

@@ -6,12 +6,23 @@ use camino::{Utf8Path, Utf8PathBuf};
 use std::os::unix::fs::PermissionsExt as _;
 
 use super::file::{TreeContent, TreeFile};
+use super::url::without_credentials;
 use data::{Data, DataError};
 use model::Digest;
 
-/// All data files, sorted by path.
+/// All data files, sorted by path, without the credentials in the URLs of sources.
 pub(super) fn of_data(data: &Data) -> Result<Vec<TreeFile>, DataError> {
-    data.all().map(|path| of_data_file(data, path, path)).collect()
+    let file = |path: &Utf8Path| {
+        let mut file = of_data_file(data, path, path)?;
+        if let TreeContent::Bytes { bytes, .. } = &mut file.content
+            && (path.starts_with("specs/releases") || path == "specs/sources.lock")
+            && let Ok(text) = std::str::from_utf8(bytes)
+        {
+            *bytes = without_credentials(text).into_bytes();
+        }
+        Ok(file)
+    };
+    data.all().map(file).collect()
 }
 
 /// Returns the data files below `directory`, sorted, with paths relative to it.
@@ -58,4 +69,19 @@ pub(super) fn digest(files: &[TreeFile]) -> Digest {
         TreeContent::Link(target) => format!("l {} {path}\n", Digest::of(target)),
     };
     Digest::of(files.iter().map(line).collect::<String>())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_packaged_releases_have_no_passwords() {
+        let mut data = Data::built_in();
+        data.insert("specs/releases/own.toml", "url = \"https://ci:secret@example.org/a\"\n".to_owned());
+        let files = of_data(&data).unwrap();
+        let own = files.iter().find(|file| file.path == "specs/releases/own.toml").unwrap();
+        let TreeContent::Bytes { bytes, .. } = &own.content else { panic!("{own:?}") };
+        assert_eq!(bytes, b"url = \"https://example.org/a\"\n");
+    }
 }

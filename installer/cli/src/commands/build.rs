@@ -108,7 +108,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     crate::support::diagnostics::show_notes(release.iter().flat_map(|release| release.notes.iter()));
     if let Some(mut release) = release
         && !args.check
-        && release.choose_versions(&sources, &args.out).is_ok()
+        && release.choose_versions(&selection.packages, &sources, &args.out).is_ok()
         && let Ok(wanted) = release.sources(&release.requested(&selection.packages, &sources).0)
     {
         args.sources.lock_given_files(common, &wanted, &mut sources)?;

@@ -75,12 +75,12 @@ struct Which {
 }
 
 impl Which {
-    /// Returns the command-line option that selected the release, `--inventory FILE` or `--release NAME`. Messages use
-    /// it when they suggest a command.
-    fn option(&self) -> String {
+    /// Returns the command-line options that a suggested command must repeat.
+    fn repeated(&self, options: &Options) -> String {
+        let repeated = &options.repeated;
         match &self.inventory {
-            Some(inventory) => format!("--inventory {inventory}"),
-            None => format!("--release {}", self.release.as_deref().unwrap_or_default()),
+            Some(inventory) => format!("--inventory {inventory}{repeated}"),
+            None => format!("--release {}{repeated}", self.release.as_deref().unwrap_or_default()),
         }
     }
 }
@@ -127,9 +127,9 @@ impl Chosen {
         };
         let options = which.sources.options(common, &data)?;
         let repo = repo.unwrap_or_else(|| "dist".into());
-        let notes = release.choose_versions(&options, &repo).map_err(Failure::usage)?;
+        let notes = release.choose_versions(&packages, &options, &repo).map_err(Failure::usage)?;
         let release = release.on(&distro.map_err(Failure::usage)?);
-        for message in notes.into_iter().chain(release.replaced_files(&options)) {
+        for message in notes.into_iter().chain(release.replaced_files(&packages, &options)) {
             eprintln!("{} {message}", "note:".cyan());
         }
         release.check_overrides(&options).map_err(Failure::usage)?;
@@ -209,13 +209,13 @@ fn describe(wanted: &SourceRequest<'_>, options: &Options) -> (&'static str, Str
         Source::Directory { path } => ("folder", format!("specs/{path}"), Some("this program".to_owned())),
         Source::Itself {} => ("self", "this program".to_owned(), Some(format!("version {}", wanted.version))),
         Source::Git { url, commit, .. } => {
-            ("git", url.clone(), Some(format!("commit {}", commit.get(..12).unwrap_or(commit))))
+            ("git", url.to_string(), Some(format!("commit {}", commit.get(..12).unwrap_or(commit))))
         }
         Source::Download { url, .. } => {
             let published =
                 sources::checksum(wanted, options).map(|digest| format!("sha256 {}", digest.short()));
             let locked = || options.lock.get(url).map(|seen| format!("lock {}", seen.sha256.short()));
-            ("download", url.clone(), published.or_else(locked))
+            ("download", url.to_string(), published.or_else(locked))
         }
         Source::Image { image, path, .. } => {
             let keys = [wanted.source.lock_key(), wanted.source.file().map(|file| format!("given:{file}"))];
@@ -263,7 +263,7 @@ fn fetch(common: &Common, args: &Fetch, started: Instant) -> Result<Exit, Failur
                 "These sources have no pinned digest: {}. To record their digests, run: \
                  calico-mesos-install sources lock {}",
                 unlocked.join(", "),
-                args.which.option()
+                args.which.repeated(&options)
             );
         }
     }
@@ -330,7 +330,7 @@ fn verify(common: &Common, which: &Which, started: Instant) -> Result<Exit, Fail
             "{wrong} of {} sources are missing or failed verification; to fetch them, run: \
              calico-mesos-install sources fetch {}",
             wanted.len(),
-            which.option()
+            which.repeated(&chosen.options)
         );
     }
     Ok(if wrong == 0 { Exit::Done } else { Exit::HostFailed })

@@ -35,6 +35,9 @@ impl Transfers {
             SourceEvent::SourceProgress { source, bytes, total } => {
                 bars.show(source, String::new(), total.map(|total| (*bytes, total)));
             }
+            SourceEvent::SourceWaiting { source, reason } => {
+                bars.line(&format!("{}   {source}: {reason}", "waiting".yellow()));
+            }
             SourceEvent::SourceObtained { source, how, .. } => {
                 let how = match how {
                     SourceLocation::Store => "already cached",

@@ -3,7 +3,7 @@
 use camino::{Utf8Path, Utf8PathBuf};
 
 use super::{Common, Failure, cache};
-use build::sources::{self, Lock, LockError, Mirror, Options, SourceRequest};
+use build::sources::{self, Lock, LockError, Mirror, Options, SourceRequest, Url};
 use data::{Data, DataError};
 use model::diagnostic::{Explanation, Source};
 
@@ -71,7 +71,20 @@ impl SourceArgs {
             offline: self.offline,
             lock,
             lock_file: self.lock_file(common),
+            repeated: self.repeated(common),
         })
+    }
+
+    /// The options that select the release file, the lock file, the cache and versions, each preceded by a space.
+    fn repeated(&self, common: &Common) -> String {
+        let paths = [("--data", &common.data), ("--lock", &self.lock), ("--cache", &self.cache)];
+        let paths = paths.into_iter().filter_map(|(option, path)| Some((option, path.as_ref()?.to_string())));
+        let versions = self
+            .versions
+            .iter()
+            .map(|(package, version)| ("--package-version", format!("{package}={version}")));
+        let quoted = |value: &str| shlex::try_quote(value).unwrap_or_default().into_owned();
+        paths.chain(versions).map(|(option, value)| format!(" {option} {}", quoted(&value))).collect()
     }
 
     /// Reads the operator's lock file, which records source digests in addition to the lock file that comes with the
@@ -144,7 +157,7 @@ fn unreadable(error: LockError) -> Failure {
 
 fn mirror(text: &str) -> Mirror {
     if text.starts_with("http://") || text.starts_with("https://") {
-        Mirror::Url(text.trim_end_matches('/').to_owned())
+        Mirror::Url(Url::new(text.trim_end_matches('/')))
     } else {
         Mirror::Directory(text.into())
     }

@@ -1,6 +1,7 @@
 //! `sources` from the command line, with a web server and git repositories on this machine.
 
 mod images;
+mod networks;
 
 use std::process::Command;
 use std::time::Duration;
@@ -43,18 +44,24 @@ impl Place {
         self.run_with(&[], verb, more)
     }
 
-    fn run_with(&self, environment: &[(&str, &str)], verb: &str, more: &[&str]) -> Finished {
+    /// The tool's command `words` for this release and cache.
+    fn command(&self, words: &[&str]) -> Command {
         let path = std::env::var("PATH").unwrap();
-        let output = Command::new(system::TOOL)
+        let mut command = Command::new(system::TOOL);
+        command
             .current_dir(&self.directory)
             .env_clear()
-            .envs(environment.iter().copied())
             // A test can replace programs.
             .env("PATH", format!("{}/programs:{path}", self.directory))
-            .args(["--data", "data", "sources", verb, "--release", "t", "--cache", "store"])
-            .args(more)
-            .output()
-            .unwrap();
+            .args(["--data", "data"])
+            .args(words)
+            .args(["--release", "t", "--cache", "store"]);
+        command
+    }
+
+    fn run_with(&self, environment: &[(&str, &str)], verb: &str, more: &[&str]) -> Finished {
+        let mut command = self.command(&["sources", verb]);
+        let output = command.envs(environment.iter().copied()).args(more).output().unwrap();
         Finished {
             status: output.status.code().unwrap(),
             stdout: String::from_utf8(output.stdout).unwrap(),
@@ -206,7 +213,7 @@ fn a_redirect_is_followed_and_a_missing_file_is_told_in_a_line() {
     assert_eq!(fetched.status, 1);
     assert!(fetched.stderr.contains("404 Not Found"), "{}", fetched.stderr);
 
-    let place = Place::new(&download("http://127.0.0.1:1/thing"));
+    let place = Place::new(&download(&server.put("/loop", Answer::Redirect("/loop".to_owned()))));
     let fetched = place.run("fetch", &[]);
     assert_eq!(fetched.status, 1);
     let lines: Vec<_> = fetched.stderr.lines().filter(|line| line.contains("cannot reach")).collect();
@@ -217,8 +224,11 @@ fn a_redirect_is_followed_and_a_missing_file_is_told_in_a_line() {
 fn mirrors_come_before_upstream_and_are_verified_too() {
     let server = Server::new();
     server.put("/mirror/thing", Answer::File(b"first".to_vec(), "\"one\""));
-    let place =
-        Place::new(&format!("{}\nsha256 = \"{}\"", download("http://127.0.0.1:1/thing"), sha256(b"first")));
+    let place = Place::new(&format!(
+        "{}\nsha256 = \"{}\"",
+        download(&format!("{}/thing", server.url)),
+        sha256(b"first")
+    ));
     place.write("wrong/thing", b"second");
     fs_err::create_dir_all(place.directory.join("empty")).unwrap();
     let refused = place.run("fetch", &["--mirror", "wrong"]);
@@ -265,7 +275,7 @@ fn a_mirror_with_another_or_an_endless_file_is_passed_over() {
 fn a_mirror_serves_only_what_is_pinned() {
     let server = Server::new();
     server.put("/mirror/thing", Answer::File(b"theirs".to_vec(), "\"one\""));
-    let place = Place::new(&download("https://127.0.0.1:1/thing"));
+    let place = Place::new(&download(&format!("{}/thing", Server::new().url)));
     place.write("folder/thing", b"theirs");
     let mirror = format!("{}/mirror", server.url);
     for verb in ["lock", "fetch"] {
@@ -311,6 +321,23 @@ fn a_given_file_is_pinned_at_its_first_use() {
         assert!(refused.stderr.contains(&part), "{}", refused.stderr);
     }
     assert_eq!(place.lock(), lock);
+}
+
+#[test]
+fn the_suggested_command_pins_a_supplied_file_and_notes_concern_only_selected_packages() {
+    let other = "[packages.other]\nversion = \"1\"\nsources.other = { kind = \"folder\", path = \"files\" }";
+    let place = Place::new(&format!("{}\n{other}", download("https://127.0.0.1:1/thing")));
+    place.write("thing", b"mine");
+    let notes = |package| {
+        let mut build = place.command(&["build", package, "--check", "--source", "thing=thing"]);
+        String::from_utf8(build.args(["--lock", "my lock"]).output().unwrap().stderr).unwrap()
+    };
+    assert!(!notes("other").contains("not pinned"));
+    let note = notes("thing");
+    let (_, command) =
+        note.lines().find_map(|line| line.split_once("run: calico-mesos-install")).expect(&note);
+    place.sh(&format!("\"$1\" {command}"), &[system::TOOL]);
+    assert!(!notes("thing").contains("not pinned"), "{command}");
 }
 
 #[test]
@@ -533,7 +560,8 @@ fn a_commit_that_is_not_there_is_told() {
     assert_eq!(refused.status, 1);
     assert!(refused.stderr.contains(&format!("has no commit {missing}")), "{}", refused.stderr);
 
-    let unreachable = Place::new(&git_source("http://127.0.0.1:1/thing", &commit)).run("fetch", &[]);
+    let gone = format!("{}/thing", Server::new().url);
+    let unreachable = Place::new(&git_source(&gone, &commit)).run("fetch", &[]);
     assert_eq!(unreachable.status, 1);
     let lines: Vec<_> = unreachable.stderr.lines().filter(|line| line.contains("cannot reach")).collect();
     assert_eq!(lines.len(), 1, "{}", unreachable.stderr);
@@ -545,7 +573,8 @@ fn a_mirror_of_commits_neither_stops_a_build_nor_fills_its_disk() {
     let server = Server::new();
     let slow = Answer::Endless(1, Duration::from_millis(100));
     server.put("/slow/thing.git/info/refs?service=git-upload-pack", slow);
-    let place = Place::new(&git_source("http://127.0.0.1:1/thing", &"a".repeat(40)));
+    let gone = format!("{}/thing", Server::new().url);
+    let place = Place::new(&git_source(&gone, &"a".repeat(40)));
     // Time passes faster, and a file without content takes the place of a long pack.
     let program = r#"#!/bin/sh
         [ -z "$GIT_HTTP_LOW_SPEED_TIME" ] || export GIT_HTTP_LOW_SPEED_TIME=1
@@ -559,7 +588,7 @@ fn a_mirror_of_commits_neither_stops_a_build_nor_fills_its_disk() {
     let [slow, endless] = ["slow", "endless"].map(|name| format!("{}/{name}", server.url));
     let refused = place.run("fetch", &["--mirror", &slow, "--mirror", &endless]);
     assert_eq!(refused.status, 1);
-    for part in ["Operation too slow", "File too large", "cannot reach http://127.0.0.1:1/thing"] {
+    for part in ["Operation too slow", "File too large", &format!("cannot reach {gone}")] {
         assert!(refused.stderr.contains(part), "{part}: {}", refused.stderr);
     }
     let left = Command::new("find").args(["store", "-name", "tmp_*"]).current_dir(&place.directory).output();

@@ -1,6 +1,7 @@
 //! `--inventory`: only the packages and sources that a cluster uses.
 
 use crate::build::tool::{self, Data, Tool};
+use system::web_server::Server;
 
 #[test]
 fn the_inventory_of_init_selects_what_its_hosts_install() {
@@ -29,8 +30,10 @@ fn the_inventory_of_init_selects_what_its_hosts_install() {
 fn a_missing_source_stops_the_build_only_if_the_hosts_need_it() {
     let data = Data::new();
     let tool = Tool::with_data(&data);
-    let gone = "[packages.gone]\nversion = \"1\"\n\
-                sources.gone = { kind = \"download\", url = \"http://127.0.0.1:1/gone.tgz\" }\n";
+    let gone = format!(
+        "[packages.gone]\nversion = \"1\"\nsources.gone = {{ kind = \"download\", url = \"{}/gone.tgz\" }}\n",
+        Server::new().url
+    );
     data.write("releases/tiny.toml", &format!("{}{gone}", Data::RELEASE));
     // Packages are built before the machines and their keys exist.
     let inventory = "[cluster]\nname = \"c\"\nrelease = \"tiny\"\ncontainerizers = [\"mesos\"]\n\

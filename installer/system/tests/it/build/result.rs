@@ -124,6 +124,15 @@ fn bills_of_materials_and_provenance_say_what_was_built_from_what() {
 }
 
 #[test]
+fn a_package_without_a_licence_may_not_be_published() {
+    let data = Data::new();
+    data.write("top.spec.tera", &Data::TOP.replace("Apache-2.0", "LicenseRef-none"));
+    let said = Tool::with_data(&data).build_json(&[]).ended(0).stdout;
+    assert!(said.contains("top has no licence, so its packages may not be published"), "{said}");
+    assert!(!said.contains("base has no licence"), "{said}");
+}
+
+#[test]
 fn signed_packages_are_what_was_built_and_carry_one_key() {
     let data = Data::new();
     let keys = Keys::new();

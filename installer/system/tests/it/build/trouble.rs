@@ -4,6 +4,7 @@ use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 
 use crate::build::tool::{self, Data, Tool};
+use system::web_server::Server;
 use testkit::eventually::{LIMIT, eventually, so};
 
 #[test]
@@ -124,9 +125,10 @@ fn a_source_that_has_disappeared_costs_only_its_package_and_those_that_need_it()
     let data = Data::new();
     let tool = Tool::with_data(&data);
     let digest = model::Digest::of("");
+    let url = format!("{}/gone.tgz", Server::new().url);
     let more = format!(
         "[packages.gone]\nversion = \"1\"\n\
-         sources.gone = {{ kind = \"download\", url = \"http://127.0.0.1:1/gone.tgz\", sha256 = \"{digest}\" }}\n"
+         sources.gone = {{ kind = \"download\", url = \"{url}\", sha256 = \"{digest}\" }}\n"
     );
     data.write("releases/tiny.toml", &(Data::RELEASE.replace("[\"base\"]", "[\"base\", \"gone\"]") + &more));
     let mistyped = tool.build_json(&["--source", "gone=nowhere"]);
@@ -140,7 +142,9 @@ fn a_source_that_has_disappeared_costs_only_its_package_and_those_that_need_it()
     assert!(tool.set().join("base-1-1.noarch.rpm").exists());
     let again = tool.build(&["--release", "tiny", "--out", tool.out().as_str()]);
     assert_eq!(again.status, 1);
-    for said in ["cannot reach http://127.0.0.1:1/gone.tgz", "--source gone=FILE", "1 unchanged, 2 skipped"] {
+    for said in
+        [&format!("{url}: the server responded with 404"), "--source gone=FILE", "1 unchanged, 2 skipped"]
+    {
         assert!(again.stderr.contains(said), "{said}: {}", again.stderr);
     }
 

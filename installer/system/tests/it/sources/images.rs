@@ -32,7 +32,7 @@ const IMAGE: &str = r#"
 
 impl Place {
     /// Runs a script in the folder and returns its output.
-    fn sh(&self, script: &str, arguments: &[&str]) -> String {
+    pub(super) fn sh(&self, script: &str, arguments: &[&str]) -> String {
         let mut sh = Command::new("sh");
         let output =
             sh.args(["-euc", script, "sh"]).args(arguments).current_dir(&self.directory).output().unwrap();
