@@ -125,10 +125,19 @@ impl OutputDirectory {
             build.source_rpm = None;
             manifest.builds.insert(package, build);
         }
-        if let Some(signer) = signer {
-            signer.rpms(&unsigned)?;
+        match signer {
+            // Signing again changes a file's bytes but not its size. Without a new time, rsync would skip it.
+            Some(signer) => {
+                signer.rpms(&unsigned)?;
+                stamp(&unsigned, SystemTime::now()).map_err(io)?;
+            }
+            // The repository metadata records the times, and must be reproducible.
+            None => {
+                let epoch = SystemTime::UNIX_EPOCH + Duration::from_secs(manifest.source_date_epoch);
+                stamp(&[header::rpms(&stage)?, header::rpms(&stage.join(SOURCES))?].concat(), epoch)
+                    .map_err(io)?;
+            }
         }
-        stamp(&stage, manifest.source_date_epoch).map_err(io)?;
         describe(&stage, &mut manifest)?;
         metadata::write(&stage, &mut manifest, signer, base_url)?;
         self.swap(&stage)?;
@@ -160,13 +169,14 @@ pub(super) fn lint_file(directory: &Utf8Path, package: &PackageName) -> Utf8Path
 }
 
 /// Copies a package's RPMs and rpmlint report into the new repository in `stage`, and returns the new paths of the
-/// RPMs.
+/// RPMs. They keep their modification times.
 fn place(stage: &Utf8Path, package: &PackageName, files: &FinishedBuild) -> std::io::Result<FinishedBuild> {
     let sources = stage.join(SOURCES);
     fs::create_dir_all(&sources)?;
     let copy = |file: &Utf8PathBuf, directory: &Utf8Path| -> std::io::Result<Utf8PathBuf> {
         let target = directory.join(file.file_name().unwrap_or_default());
         fs::copy(file, &target)?;
+        stamp(std::slice::from_ref(&target), fs::metadata(file)?.modified()?)?;
         Ok(target)
     };
     if let Some(report) = &files.lint {
@@ -181,19 +191,9 @@ fn place(stage: &Utf8Path, package: &PackageName, files: &FinishedBuild) -> std:
     })
 }
 
-/// Sets the modification time of the RPMs to the release's fixed timestamp, because the repository metadata records
-/// these times.
-fn stamp(stage: &Utf8Path, epoch: u64) -> std::io::Result<()> {
-    let time = SystemTime::UNIX_EPOCH + Duration::from_secs(epoch);
-    for directory in [stage, &stage.join(SOURCES)] {
-        for entry in directory.read_dir_utf8()? {
-            let path = entry?.into_path();
-            if path.extension() == Some("rpm") {
-                fs::OpenOptions::new().write(true).open(&path)?.file().set_modified(time)?;
-            }
-        }
-    }
-    Ok(())
+/// Sets the modification time of `files`.
+fn stamp(files: &[Utf8PathBuf], time: SystemTime) -> std::io::Result<()> {
+    files.iter().try_for_each(|file| fs::File::open(file)?.file().set_modified(time))
 }
 
 /// Adds the RPMs and source RPMs in `stage` to `manifest`, and computes the digest that identifies the package set.

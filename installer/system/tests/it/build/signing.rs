@@ -1,4 +1,4 @@
-//! Signing keys that expire, are extended, or cannot be unlocked.
+//! Signing keys that expire, are extended, or cannot be unlocked, and the times of signed files.
 
 use crate::build::result::Keys;
 use crate::build::tool::{Data, Finished, Tool};
@@ -32,6 +32,25 @@ fn a_key_that_expires_soon_is_warned_of_and_republished_when_it_is_extended() {
     assert_ne!(published(), expiring);
     assert_eq!(published(), keys.gpg(&["--armor", "--export", key]).stdout);
     assert!(!sign(&tool, &keys, key, &[]).ended(0).stdout.contains("\"published\""));
+}
+
+/// rsync and web caches take a file with the same size and time for unchanged.
+#[test]
+fn a_signed_file_has_the_time_of_its_signing() {
+    let (data, keys) = (Data::new(), Keys::new());
+    let tool = Tool::with_data(&data);
+    let files = ["base-1-1.noarch.rpm", "SRPMS/base-1-1.src.rpm", "top-1-1.noarch.rpm"];
+    let times = || files.map(|file| fs_err::metadata(tool.set().join(file)).unwrap().modified().unwrap());
+    tool.build_json(&[]).ended(0);
+    let started = std::time::SystemTime::now();
+    sign(&tool, &keys, "packages@example.org", &[]).ended(0);
+    let signed = times();
+    assert!(signed.iter().all(|time| *time >= started), "{signed:?}");
+
+    data.write("lab/top/readme.txt", "changed\n");
+    sign(&tool, &keys, "packages@example.org", &[]).ended(0);
+    assert_eq!(times()[..2], signed[..2]);
+    assert!(times()[2] > signed[2]);
 }
 
 #[test]
