@@ -1,5 +1,6 @@
 //! Suggests causes of a failed build from its log.
 
+use super::backend::TOPDIR;
 use super::distro::{Distro, PackageManager};
 
 /// Returns up to five hints about why a build failed. Each hint is derived from one line of the build's `log`.
@@ -61,9 +62,17 @@ fn other(line: &str) -> Option<String> {
             "the disk is full: free some space, or pass --out with a directory on another disk".to_owned(),
         );
     }
-    if line.contains("Killed signal terminated program") || line.contains("virtual memory exhausted") {
+    let killed = ["Killed signal terminated program", "Killed (program ", "virtual memory exhausted"];
+    if killed.iter().any(|mark| line.contains(mark)) {
         return Some(
-            "a compiler ran out of memory: pass --jobs 1, or set --memory below the available memory"
+            "a compiler ran out of memory: set --memory below the available memory, so that fewer run at once"
+                .to_owned(),
+        );
+    }
+    if line.contains(&format!("failed to stat {TOPDIR}/SPECS/")) {
+        return Some(
+            "the container engine's daemon cannot see --out, as when a CI job mounts the socket of its runner: \
+             choose a directory with the same path on the daemon's machine, or build with --backend host"
                 .to_owned(),
         );
     }
@@ -161,9 +170,12 @@ mod tests {
                    g++: fatal error: Killed signal terminated program cc1plus\nconfigure: error: cannot find libz\n";
         insta::assert_snapshot!(hints(log), @r"
         the disk is full: free some space, or pass --out with a directory on another disk
-        a compiler ran out of memory: pass --jobs 1, or set --memory below the available memory
+        a compiler ran out of memory: set --memory below the available memory, so that fewer run at once
         configure failed: cannot find libz
         ");
+        assert!(hints("g++: internal compiler error: Killed (program cc1plus)").contains("--memory"));
+        let unmounted = "error: failed to stat /builddir/SPECS/demo.spec: No such file or directory";
+        assert!(hints(unmounted).contains("daemon cannot see --out"));
         assert_eq!(hints("everything is fine\n+ exit 0\n"), "");
     }
 }

@@ -83,7 +83,7 @@ pub(crate) fn container_of(distro: &Distro) -> Result<&Container, BuildError> {
 }
 
 /// The path of the build directory inside the container.
-const TOPDIR: &str = "/builddir";
+pub(crate) const TOPDIR: &str = "/builddir";
 
 /// Stops tar from restoring the file owners recorded in an archive, which tar does by default when run as root.
 /// Restoring owners causes two problems. A rootless container has only 65,536 user IDs, so an owner may be out of

@@ -6,7 +6,7 @@ mod container;
 mod host;
 mod mock;
 
-pub(super) use container::{Engine, container_of, prepare_image};
+pub(super) use container::{Engine, TOPDIR, container_of, prepare_image};
 pub(super) use host::Isolation;
 
 use camino::{Utf8Path, Utf8PathBuf};
