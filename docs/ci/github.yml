@@ -34,7 +34,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        distro: [debian12, el7, el8, el9, fedora]
+        # To build for more: [debian12, el7, el8, el9, fedora]
+        distro: [el8]
     steps:
       - uses: actions/checkout@v7
 

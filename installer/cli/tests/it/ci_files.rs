@@ -1,13 +1,17 @@
 //! The files below `docs/ci/` have the formats of their platforms, and contain valid commands of the tool.
 
+use build::{Distro, Release};
 use calico_mesos_install::commands::Cli;
 use clap::Parser as _;
 use data::Data;
 use serde_yaml_ng::Value;
 
+fn text(name: &str) -> String {
+    fs_err::read_to_string(format!("{}/../../docs/ci/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap()
+}
+
 fn read(name: &str) -> Value {
-    let path = format!("{}/../../docs/ci/{name}", env!("CARGO_MANIFEST_DIR"));
-    serde_yaml_ng::from_str(&fs_err::read_to_string(path).unwrap()).unwrap()
+    serde_yaml_ng::from_str(&text(name)).unwrap()
 }
 
 /// The texts of a list.
@@ -32,11 +36,8 @@ fn parse_commands(scripts: &[String]) -> usize {
     parsed
 }
 
-/// The distributions of a matrix are the tool's profiles.
-fn assert_profiles(distros: &Value) {
-    let data = Data::built_in();
-    let known: Vec<_> = data.stems("specs/distros", ".toml").collect();
-    assert_eq!(texts(distros), known);
+fn profiles() -> Vec<String> {
+    Data::built_in().stems("specs/distros", ".toml").map(String::from).collect()
 }
 
 #[test]
@@ -47,7 +48,8 @@ fn github_actions() {
     assert!(on.get("pull_request").is_some() && on.get("push").is_some());
     let job = &file["jobs"]["packages"];
     assert!(job["runs-on"].is_string() && job["timeout-minutes"].is_number());
-    assert_profiles(&job["strategy"]["matrix"]["distro"]);
+    assert_eq!(texts(&job["strategy"]["matrix"]["distro"]), ["el8"]);
+    assert!(text("github.yml").contains(&format!("[{}]", profiles().join(", "))));
     let steps = job["steps"].as_sequence().unwrap();
     for step in steps {
         let kinds = ["uses", "run"].into_iter().filter(|kind| step.get(*kind).is_some()).count();
@@ -86,13 +88,45 @@ fn gitlab() {
         }
     }
     let packages = &file["packages"];
-    assert_profiles(&packages["parallel"]["matrix"][0]["DISTRO"]);
+    let matrix = packages["parallel"]["matrix"].as_sequence().unwrap();
+    assert_eq!(matrix.iter().map(|job| &job["DISTRO"]).collect::<Vec<_>>(), ["el8"]);
+    let builds = scripts.iter().filter(|script| script.contains("calico-mesos-install build"));
+    assert!(
+        builds.into_iter().all(|script| script.contains("--backend host") && !script.contains("container"))
+    );
     assert_eq!(packages["artifacts"]["reports"]["junit"], "junit.xml");
     assert!(texts(&packages["cache"]["paths"]).contains(&"dist".to_owned()));
     assert_eq!(parse_commands(&scripts), 3);
     // A job without rules is in the pipeline of a merge request only if the workflow says so.
     assert_eq!(file["workflow"]["rules"][0]["if"], "$CI_PIPELINE_SOURCE == \"merge_request_event\"");
     assert!(texts(&packages["artifacts"]["paths"]).contains(&"report-$DISTRO.md".to_owned()));
+}
+
+#[test]
+fn gitlab_has_the_image_and_the_build_requirements_of_every_profile() {
+    let data = Data::built_in();
+    let uncommented = text("gitlab.yml").replace("# - DISTRO", "- DISTRO").replace("#   IMAGE", "  IMAGE");
+    let job = &serde_yaml_ng::from_str::<Value>(&uncommented).unwrap()["packages"];
+    let stubs =
+        ["apt-get", "dnf", "yum", "sed"].map(|name| format!("{name}() {{ echo \"$@\"; }}\n")).concat();
+    let script = stubs + job["before_script"][0].as_str().unwrap();
+    for name in profiles() {
+        let distro = Distro::load(&data, &name).unwrap();
+        let mut matrix = job["parallel"]["matrix"].as_sequence().unwrap().iter();
+        let image = &matrix.find(|entry| entry["DISTRO"] == name).expect(&name)["IMAGE"];
+        assert_eq!(*image, distro.container.as_ref().unwrap().image);
+
+        let output = std::process::Command::new("bash").args(["-euc", &script]).env("DISTRO", &name).output();
+        let installed = String::from_utf8(output.unwrap().stdout).unwrap();
+        let release = Release::load(&data, "0.28").unwrap().on(&distro);
+        let needed = release.packages.values().flat_map(|recipe| &recipe.build_requires).map(String::as_str);
+        let needed = needed.chain(["rpmbuild", "createrepo_c", "tar", "cpio", "git", "gpg", "rpmsign"]);
+        let macros = distro.build_requires.get("systemd-macros");
+        for require in needed.map(|name| &distro.build_requires[name]).chain(macros) {
+            let package = &require.package;
+            assert!(installed.split_whitespace().any(|word| word == package), "{name} needs {package}");
+        }
+    }
 }
 
 #[test]
@@ -120,15 +154,14 @@ fn the_comment_in_gitlab_has_every_distribution_even_one_that_failed_before_its_
 #[test]
 fn the_workflows_need_no_clone_of_the_tool() {
     for name in ["github.yml", "gitlab.yml"] {
-        let text = serde_yaml_ng::to_string(&read(name)).unwrap();
+        // GitLab's job makes its own.
+        let text = serde_yaml_ng::to_string(&read(name)).unwrap().replace(".tool-source/scripts/", "");
         for of_clone in ["installer/", "scripts/", "Cargo."] {
             assert!(!text.contains(of_clone), "{name} uses {of_clone}");
         }
-        assert!(
-            text.contains("--git \"${TOOL_URL:?") && text.contains(concat!("\" ", env!("CARGO_PKG_NAME"))),
-            "{text}"
-        );
+        assert!(text.contains("\"${TOOL_URL:?") && text.contains("\"${TOOL_REV:?"), "{text}");
     }
+    assert!(text("github.yml").contains(concat!("\" ", env!("CARGO_PKG_NAME"))));
 }
 
 /// Earlier versions run on Node 20, which GitHub has retired.

@@ -1,4 +1,5 @@
-//! The commands of `docs/ci/github.yml`, as an ordinary user with the real podman. The steps that install are left out.
+//! The commands of the templates in `docs/ci/`: GitHub's as an ordinary user with the real podman, and GitLab's without
+//! privileges. The steps that install are left out.
 
 use std::io::{BufRead as _, BufReader};
 use std::os::unix::process::CommandExt as _;
@@ -7,6 +8,7 @@ use std::process::{Child, Command, Stdio};
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_yaml_ng::Value;
 
+use crate::build::result::Keys;
 use crate::build::tool::{self, Data, Finished};
 use testkit::eventually::{LIMIT, eventually, so};
 
@@ -138,4 +140,37 @@ fn an_ordinary_user_builds_with_podman_also_after_a_failure_and_an_interruption(
     tool::finish(runner.command(&step("Import the signing key")).env("SIGNING_KEY", key)).ended(0);
     assert_eq!(runner.run(&step("Build and sign")).ended(0).names("package-built"), ["base"]);
     runner.run("gpg --verify dist/tiny/debian12/x86_64/repodata/repomd.xml.asc").ended(0);
+}
+
+#[test]
+fn a_gitlab_job_builds_and_signs_without_privileges() {
+    let (data, keys) = (Data::new(), Keys::new());
+    let project = &data.directory;
+    tool::write(&project.join("key"), &keys.gpg(&["--armor", "--export-secret-keys"]).ended(0).stdout);
+    let prepare = "mkdir .tool && ln -s \"$0\" .tool && ln -s /bin/true .tool/rpmlint";
+    tool::run("sh", &["-c", prepare, system::TOOL], project).ended(0);
+    let file: Value = serde_yaml_ng::from_str(include_str!("../../../../../docs/ci/gitlab.yml")).unwrap();
+    let lines = ["before_script", "script"].map(|key| file["packages"][key].as_sequence().unwrap());
+    let lines: Vec<_> = lines.into_iter().flatten().skip(1).map(|line| line.as_str().unwrap()).collect();
+    // The job's container would end gpg's agent.
+    let script = format!("trap 'gpgconf --kill all' EXIT\n{}", lines.join("\n"));
+    for (key, result) in [
+        ("", "dist-unsigned/tiny/debian12/x86_64/build.json"),
+        ("key", "dist/tiny/debian12/x86_64/build.json.asc"),
+    ] {
+        let mut job = Command::new("setpriv");
+        job.args(["--bounding-set=-sys_admin,-net_admin", "bash", "-ec", &script]).current_dir(project);
+        job.envs(
+            ["CI_PROJECT_DIR", "CALICO_MESOS_INSTALL_DATA", "HOME", "TMPDIR"].map(|name| (name, project)),
+        );
+        job.envs([
+            ("RELEASE", "tiny"),
+            ("DISTRO", "debian12"),
+            ("PACKAGES", "base"),
+            ("SIGNING_KEY_FILE", key),
+        ]);
+        job.env("CI_PAGES_URL", "https://packages.example.org");
+        assert_eq!(tool::finish(&mut job).ended(0).names("package-built"), ["base"]);
+        assert!(project.join(result).exists());
+    }
 }
