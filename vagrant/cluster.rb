@@ -2,6 +2,7 @@ require "digest"
 require "fileutils"
 require "json"
 require_relative "addresses"
+require_relative "box"
 require_relative "defaults"
 
 # The machines of the cluster, and the inventory that describes them to the installer.
@@ -11,11 +12,12 @@ class Cluster
   # The tool's default pool contains the networks of VirtualBox (192.168.56.0/21) and libvirt (192.168.121.0/24 and the next).
   POOL_BESIDE_HYPERVISORS = "192.168.128.0/17".freeze
 
-  attr_reader :settings, :machines
+  attr_reader :settings, :machines, :box
 
   def initialize(settings)
     @settings = settings
     @defaults = Defaults.new
+    @box = Box.new(settings)
     names = (1..settings.masters).map { |number| ["master", number, settings.master_memory] } +
             (1..settings.agents).map { |number| ["agent", number, settings.agent_memory] }
     @addresses = Addresses.new(names.map { |role, number| "#{role}-#{number}" }, settings.subnet)
@@ -39,11 +41,12 @@ class Cluster
     builds ? [machine.memory, settings.build_memory].max : machine.memory
   end
 
-  # Stores the settings and the addresses for later commands.
+  # Stores the settings, the addresses and the box for later commands.
   def remember
     settings.remember
     @addresses.remember
     @defaults.remember
+    box.remember
   end
 
   # The text of the inventory. The block returns the private key of a machine, or nil.
@@ -99,7 +102,7 @@ class Cluster
 
   # Removes the files about deleted machines.
   def forget
-    [file, known_hosts, @addresses.file, @defaults.file].each { |path| path.delete if path.exist? }
+    [file, known_hosts, @addresses.file, @defaults.file, box.file].each { |path| path.delete if path.exist? }
     FileUtils.rm_r(credentials)
     settings.forget
   end

@@ -158,6 +158,10 @@ class Settings
     refuse(:subnet, "expected the first three octets of an IPv4 address, for example 192.168.61") unless subnet.empty? || subnet?(subnet)
     refuse(:containerizers, "expected mesos, docker or mesos,docker") unless containerizers?(containerizers)
     refuse(:provision_from, "expected host or guest") unless ["", "host", "guest"].include?(provision_from)
+    return if box_checksum.empty?
+
+    refuse(:box_checksum, "expected a SHA-256 of 64 hexadecimal digits") unless box_checksum.match?(/\A\h{64}\z/)
+    refuse(:box_checksum, "also set CLUSTER_BOX_URL") if box_url.empty?
   end
 
   def refuse(name, remedy)

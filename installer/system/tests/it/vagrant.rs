@@ -11,6 +11,7 @@ use std::process::{Command, Output};
 
 use camino::{Utf8Path, Utf8PathBuf};
 use system::subnet::Subnet;
+use system::web_server::{Answer, Server};
 
 use system::TOOL;
 
@@ -106,13 +107,24 @@ fn vagrant_up_ends_with_a_verified_cluster_and_destroy_leaves_nothing() {
     let made = vagrant.program("./lxc-box").output().unwrap();
     assert!(made.status.success(), "lxc-box: {}", text(&made));
 
+    // The machines get that box from a web server, with its checksum.
+    let directory = vagrant.home.join("home/boxes/calico-mesos-VAGRANTSLASH-lab/0/lxc");
+    let packed = Command::new("tar").args(["-cC", directory.as_str(), "."]).output().unwrap().stdout;
+    fs_err::remove_dir_all(vagrant.home.join("home/boxes")).unwrap();
+    let (server, checksum) = (Server::new(), model::Digest::of(&packed).to_string());
+    let url = server.put("/lab.box", Answer::File(packed, "\"1\""));
+
     let dist = system::packages::packages();
     let settings = [
+        ("no_proxy", "127.0.0.1"),
+        ("CLUSTER_BOX_URL", url.as_str()),
+        ("CLUSTER_BOX_CHECKSUM", checksum.as_str()),
         ("CLUSTER_SUBNET", subnet.prefix.as_str()),
         ("CLUSTER_AGENTS", "1"),
         ("CLUSTER_PACKAGES", dist.as_str()),
     ];
     let said = vagrant.ok(&["up", "--provider=lxc"], &settings);
+    assert_eq!(said.matches("comparing box checksum").count(), 1, "{said}");
     assert!(said.contains("apply: 2 changed"), "{said}");
     assert!(said.contains("the cluster is ready"), "{said}");
 
@@ -184,6 +196,7 @@ fn settings_that_cannot_be_are_refused() {
         ("CLUSTER_AGENT=3", "unknown setting CLUSTER_AGENT: did you mean CLUSTER_AGENTS?"),
         ("CLUSTER_TOKEN=1", "CLUSTER_TOKEN=1 is taken"),
         ("CLUSTER_AGENT_MEMORY=2", "CLUSTER_AGENT_MEMORY is 2: expected at least 256 (MB)"),
+        ("CLUSTER_BOX_CHECKSUM=abc", "CLUSTER_BOX_CHECKSUM is \"abc\": expected a SHA-256"),
         ("CLUSTER_CPUS=0", "CLUSTER_CPUS is 0: expected 1 or more"),
         ("CLUSTER_SUBNET=172.24.300", "CLUSTER_SUBNET is \"172.24.300\": expected the first three octets"),
         ("CLUSTER_CONTAINERIZERS=doker", "CLUSTER_CONTAINERIZERS is \"doker\": expected mesos, docker"),
@@ -215,6 +228,26 @@ fn settings_that_name_what_is_not_there_are_refused_before_anything_is_made() {
         let said = text(&output);
         assert!(!output.status.success() && said.contains(remedy), "no {remedy:?} in\n{said}");
         assert!(!said.contains("Importing") && !said.contains("settings.rb:"), "{said}");
+    }
+}
+
+#[test]
+fn a_missing_or_wrong_box_is_reported_before_the_tool_runs() {
+    let server = Server::new();
+    let (wrong, checksum) = (server.put("/wrong.box", Answer::File(b"x".to_vec(), "\"1\"")), "0".repeat(64));
+    for (url, checksum, reason) in [
+        ("", "", "run vagrant/lxc-box"),
+        (&*format!("{}/gone.box", server.url), "", "404"),
+        (&*wrong, &*checksum, "did not match"),
+    ] {
+        let directory = tempfile::tempdir().unwrap();
+        let mut up = apart("vagrant", &directory);
+        up.envs([("CLUSTER_BOX_URL", url), ("CLUSTER_BOX_CHECKSUM", checksum)]);
+        up.envs([("CLUSTER_TOOL", "/bin/false"), ("no_proxy", "127.0.0.1")]);
+        let output = up.args(["up", "--provider=lxc"]).output().unwrap();
+        let said = text(&output);
+        assert!(!output.status.success() && !said.contains("/bin/false"), "{said}");
+        assert!(said.contains(reason) && said.contains("CLUSTER_BOX_URL"), "{said}");
     }
 }
 

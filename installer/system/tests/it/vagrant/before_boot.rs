@@ -12,7 +12,7 @@ Etc.define_singleton_method(:uname) { %i[sysname machine version].zip(ARGV).to_h
 env = Vagrant::Environment.new(cwd: ".", ui_class: Vagrant::UI::Basic)
 env.machine_names.each do |name|
   config = env.vagrantfile.machine_config(name, :virtualbox, env.boxes, nil, false)[:config]
-  machine = Struct.new(:provider_name, :ui, :id).new(:virtualbox, env.ui)
+  machine = Struct.new(:provider_name, :ui, :box, :id).new(:virtualbox, env.ui, :downloaded)
   config.trigger.before_triggers.select { |trigger| trigger.command == :up }.each { |trigger| trigger.ruby_block.call(env, machine) }
   address = config.vm.networks.assoc(:private_network).last[:ip]
   memory = config.vm.get_provider_config(:virtualbox).customizations.map(&:last).find { |words| words.include?("--memory") }.last
@@ -23,9 +23,9 @@ end
 "##;
 
 const LINUX: [&str; 3] = ["Linux", "x86_64", "#1 SMP"];
-const MAC: [&str; 3] = ["Darwin", "x86_64", "root:xnu-7195.60.75~1/RELEASE_X86_64"];
+pub(super) const MAC: [&str; 3] = ["Darwin", "x86_64", "root:xnu-7195.60.75~1/RELEASE_X86_64"];
 
-fn up(directory: &TempDir, computer: [&str; 3], settings: &[(&str, &str)]) -> String {
+pub(super) fn up(directory: &TempDir, computer: [&str; 3], settings: &[(&str, &str)]) -> String {
     let mut ruby = apart("/usr/bin/ruby", directory);
     text(&ruby.args(["-e", UP]).args(computer).envs(settings.iter().copied()).output().unwrap())
 }

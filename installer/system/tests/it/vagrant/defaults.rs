@@ -8,12 +8,14 @@ use data::Data;
 use ipnet::Ipv4Net;
 use system::defaults::differences_from_init;
 
+use crate::vagrant::before_boot::{MAC, create, up};
 use crate::vagrant::{TOOL, apart, text};
 
-/// The boxes with the `VERSION_ID` of their os-release and the version of control groups that they boot with. That is the
-/// distribution's default: `bootloader` in http/almalinux-N.vagrant-x86_64.ks of github.com/AlmaLinux/cloud-images adds no option
+/// The boxes with their os-release and the version of control groups that they boot with. That is the distribution's
+/// default: `bootloader` in oracle-linux-image-tools/distr/ol8-slim/ol8-ks.cfg of github.com/oracle/oracle-linux adds no option
 /// for them.
-const BOXES: [(&str, &str, u8); 2] = [("almalinux/8", "8.10", 1), ("almalinux/9", "9.7", 2)];
+const BOXES: [(&str, &str, u8); 1] =
+    [("calico-mesos/oraclelinux-8.10", "ID=ol\nID_LIKE=fedora\nVERSION_ID=8.10\n", 1)];
 
 /// The networks that machines have besides the cluster's: VirtualBox's NAT, and that by which Vagrant manages those of libvirt.
 const NETWORKS: [&str; 2] = ["10.0.2.0/24", "192.168.121.0/24"];
@@ -42,12 +44,11 @@ fn box_profile_release_and_networks_of_the_defaults_fit_together() {
     assert!(output.status.success(), "{}", text(&output));
     let said = String::from_utf8(output.stdout).unwrap();
     let [name, profile, inventory] = said.splitn(3, '\n').collect::<Vec<_>>()[..] else { panic!("{said}") };
-    let (_, version, control_groups) = BOXES.into_iter().find(|(known, ..)| *known == name).unwrap();
+    let (_, os_release, control_groups) = BOXES.into_iter().find(|(known, ..)| *known == name).unwrap();
     assert_eq!(control_groups, 1, "the check `control-groups` would exclude every agent");
 
     let data = Data::built_in();
-    let os_release = format!("ID=almalinux\nID_LIKE='rhel centos fedora'\nVERSION_ID={version}\n");
-    let distro = Distro::recognise(&data, &os_release).unwrap();
+    let distro = Distro::recognise(&data, os_release).unwrap();
     assert_eq!(distro.id, profile);
 
     let path = |name: &str| directory.path().join(name);
@@ -80,10 +81,43 @@ fn box_profile_release_and_networks_of_the_defaults_fit_together() {
 #[test]
 fn machines_of_an_earlier_release_get_no_new_settings() {
     let directory = tempfile::tempdir().unwrap();
-    crate::vagrant::before_boot::create(&directory, &["master-1"]);
+    create(&directory, &["master-1"]);
     let mut ruby = apart("ruby", &directory);
     let said = text(&ruby.args(["-e", DEFAULTS]).env("CLUSTER_SUBNET", "192.168.61").output().unwrap());
     assert!(said.contains("roles = [\"agent\"]") && !said.contains("[access]"), "{said}");
+}
+
+/// Prints the box for a provider, with its address and checksum.
+const BOX: &str = r#"
+require "vagrant"
+env = Vagrant::Environment.new(cwd: ".", ui_class: Vagrant::UI::Silent)
+vm = env.vagrantfile.machine_config(:"master-1", ARGV.first.to_sym, env.boxes, nil, false)[:config].vm
+print [vm.box, *vm.box_url, vm.box_download_checksum].join(" ").strip
+"#;
+
+#[test]
+fn the_default_box_has_an_address_and_existing_machines_keep_theirs() {
+    let chosen = |directory: &tempfile::TempDir, provider, settings: &[(&str, &str)]| {
+        let mut ruby = apart("ruby", directory);
+        text(&ruby.args(["-e", BOX, provider]).envs(settings.iter().copied()).output().unwrap())
+    };
+    let new = tempfile::tempdir().unwrap();
+    let defaults = ["virtualbox", "libvirt"].map(|provider| (provider, chosen(&new, provider, &[])));
+    for (provider, said) in &defaults {
+        let [_, url, checksum] = said.split(' ').collect::<Vec<_>>()[..] else { panic!("{said}") };
+        assert!(url.starts_with("https://") && url.contains(provider) && checksum.len() == 64, "{said}");
+    }
+    assert_eq!(chosen(&new, "virtualbox", &[("CLUSTER_BOX", "centos/7")]), "centos/7");
+    let own = chosen(&new, "virtualbox", &[("CLUSTER_BOX_URL", "/srv/own.box")]);
+    assert!(own.starts_with("calico-mesos/box-") && own.ends_with(" /srv/own.box"), "{own}");
+    up(&new, MAC, &[]);
+    create(&new, &["master-1"]);
+    assert_eq!(chosen(&new, "virtualbox", &[]), defaults[0].1);
+
+    let old = tempfile::tempdir().unwrap();
+    create(&old, &["master-1"]);
+    up(&old, MAC, &[]);
+    assert_eq!(chosen(&old, "virtualbox", &[]), "almalinux/8");
 }
 
 /// Prints libvirt's name prefix and DHCP range, with a mock in place of vagrant-libvirt's configuration class.
@@ -116,10 +150,13 @@ fn the_first_machine_installs_what_fetching_and_building_need() {
     let path = |name: &str| directory.path().join(name);
     let script =
         include_str!("../../../../../vagrant/guest-setup").replace("/etc/os-release", "./os-release");
-    for (version, manager, purposes) in
-        [("7", "yum", "packages"), ("8.10", "dnf", "tool packages"), ("9.7", "dnf", "packages")]
-    {
-        let os_release = format!("ID=almalinux\nID_LIKE='rhel centos fedora'\nVERSION_ID={version}\n");
+    let clone = |version| format!("ID=almalinux\nID_LIKE='rhel centos fedora'\nVERSION_ID={version}\n");
+    for (os_release, manager, purposes) in [
+        (clone("7"), "yum", "packages"),
+        (clone("8.10"), "dnf", "tool packages"),
+        (clone("9.7"), "dnf", "packages"),
+        (BOXES[0].1.to_owned(), "dnf", "tool packages"),
+    ] {
         fs_err::write(path("os-release"), &os_release).unwrap();
         fs_err::write(path(manager), "#!/bin/sh\necho \"$@\"\n").unwrap();
         fs_err::set_permissions(path(manager), std::fs::Permissions::from_mode(0o755)).unwrap();
@@ -127,6 +164,7 @@ fn the_first_machine_installs_what_fetching_and_building_need() {
         setup.args(["-c", &script, "guest-setup"]).args(purposes.split(' '));
         let installed = text(&setup.env("PATH", directory.path()).current_dir(&directory).output().unwrap());
         assert_eq!(installed.contains("cargo"), purposes.contains("tool"), "{installed}");
+        assert_eq!(installed.contains("ol8_codeready_builder"), os_release == BOXES[0].1, "{installed}");
 
         let distro = Distro::recognise(&data, &os_release).unwrap();
         let release = Release::load(&data, "0.28").unwrap().on(&distro);

@@ -39,3 +39,15 @@ fn every_file_that_the_tool_embeds_is_uploaded() {
     files.retain(|file| !uploaded.lines().any(|name| Path::new(name).starts_with(file)));
     assert!(files.is_empty(), "add these to SOURCES in vagrant/guest.rb: {files:?}");
 }
+
+/// Git for Windows converts line ends by default.
+#[test]
+fn a_windows_clone_keeps_the_line_ends_of_scripts() {
+    let directory = tempfile::tempdir().unwrap();
+    let script = r#"cp --parents .gitattributes vagrant/guest-setup "$0" && cd "$0" &&
+        git init -q && git add . && rm -r vagrant && git -c core.autocrlf=true checkout-index --all"#;
+    let mut sh = std::process::Command::new("sh");
+    let output = sh.args(["-c", script]).arg(directory.path()).current_dir(testkit::page::root()).output();
+    assert!(output.as_ref().unwrap().status.success(), "{output:?}");
+    assert!(!fs_err::read_to_string(directory.path().join("vagrant/guest-setup")).unwrap().contains('\r'));
+}
