@@ -30,7 +30,7 @@ pub const DIRECTORY_SETTING: &str = "/etc/mesos-slave/work_dir";
 /// The work directory that is searched for volumes if the file [`DIRECTORY_SETTING`] is missing.
 pub const DEFAULT_DIRECTORY: &str = "/var/lib/mesos";
 
-const LIST: &str = include_str!("volumes.sh");
+pub(super) const LIST: &str = include_str!("volumes.sh");
 
 /// The script that prints when the Mesos agent got its current agent ID, as a Unix timestamp.
 const ID_SINCE: &str = r#"read -r work </etc/mesos-slave/work_dir && stat -c %Y "$work/meta/slaves/latest""#;
@@ -96,7 +96,7 @@ pub fn missed(host: &HostName, saved: &Owners, answers: &[Answer], is_accepted: 
 }
 
 /// Extracts the application ID from the ID of a persistent volume. For example, `shop_db#data#UUID` gives `/shop/db`.
-fn owner(id: &str) -> Option<String> {
+pub(super) fn owner(id: &str) -> Option<String> {
     Some(format!("/{}", id.split_once('#')?.0.replace('_', "/")))
 }
 
@@ -146,7 +146,7 @@ pub fn of_unlisted(cluster: &Cluster, owners: &Owners) -> Option<Finding> {
         .then(|| Finding::new(CHECK, None, Level::Warned, shortened(seen, 2000)).with_remedy(remedy))
 }
 
-fn loss(host: &HostName, seen: String, remedy: &str, is_accepted: bool) -> Finding {
+pub(super) fn loss(host: &HostName, seen: String, remedy: &str, is_accepted: bool) -> Finding {
     match is_accepted {
         true => Finding::new(CHECK, Some(host), Level::Warned, seen),
         false => Finding::new(CHECK, Some(host), Level::Failed, seen)

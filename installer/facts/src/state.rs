@@ -77,6 +77,8 @@ pub struct Facts {
     /// The installed versions of each package that is installed more than once for the same architecture. An
     /// interrupted RPM transaction can leave such duplicates.
     pub duplicates: BTreeMap<PackageName, Vec<Nevra>>,
+    /// The packages that are installed beside an entry of `packages`, for another architecture.
+    pub other_architectures: BTreeSet<Nevra>,
     /// The digest of the files of each installed package, as in [`repository::BuiltPackage::contents`].
     pub package_contents: BTreeMap<PackageName, Digest>,
     /// The names of the packages that earlier runs installed as dependencies, separated by spaces. The list is left
@@ -187,7 +189,11 @@ impl Facts {
                 versions.push(package.nevra.clone());
             }
         }
-        if package.nevra.compare_evr(&other.nevra).is_gt() {
+        let is_later = package.nevra.compare_evr(&other.nevra).is_gt();
+        if other.nevra.arch != package.nevra.arch && self.other_architectures.len() < MOST_VERSIONS {
+            self.other_architectures.insert(if is_later { other.nevra } else { package.nevra.clone() });
+        }
+        if is_later {
             self.packages.insert(name, package);
         }
     }

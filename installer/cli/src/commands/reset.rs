@@ -5,6 +5,7 @@ use crate::support::change::{Change, change};
 use crate::support::checks::CheckArgs;
 use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
+use crate::support::volumes::VolumeArgs;
 use deploy::mission::Reset;
 
 /// Arguments of `reset`.
@@ -20,11 +21,14 @@ pub struct Args {
     purge_data: bool,
     #[command(flatten)]
     checks: CheckArgs,
+    #[command(flatten)]
+    volumes: VolumeArgs,
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let prepared = Prepared::load_for_inspection(common, &args.hosts)?;
-    let skip = args.checks.skipped(&prepared.cluster.roles)?;
+    let mut skip = args.checks.skipped(&prepared.cluster.roles)?;
+    skip.extend(args.volumes.skipped());
     let how = Change { command: "reset", yes: args.yes, skip, ..Change::default() };
     let cluster = &prepared.cluster;
     let data =

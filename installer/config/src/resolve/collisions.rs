@@ -273,6 +273,11 @@ const VOLATILE_DIRECTORIES: [&str; 6] = ["/tmp", "/var/tmp", "/run", "/var/run",
 
 const ALLOWS_TMP: &str = "mesos_allow_tmp_work_dir";
 
+/// Whether data in this directory would not last.
+pub fn is_volatile(path: &str) -> bool {
+    VOLATILE_DIRECTORIES.iter().any(|directory| camino::Utf8Path::new(path).starts_with(directory))
+}
+
 impl ClusterHost {
     /// The work directory of the host's `mesos-agent` or `mesos-master`, if it is in a directory for temporary files.
     pub fn tmp_work_dir(&self, role: &str) -> Option<&str> {
@@ -299,8 +304,7 @@ pub(super) fn directories(cluster: &Cluster, host: &ClusterHost, diagnostics: &m
         };
         let can_be_allowed = host.tmp_work_dir(role.name.as_str()) == Some(path.as_str());
         let is_allowed = can_be_allowed && host.vars.get(ALLOWS_TMP) == Some(&Json::Bool(true));
-        let is_volatile = VOLATILE_DIRECTORIES.iter().any(|of| is_in(&path, of));
-        if let Some(value) = written.filter(|_| is_volatile && !is_allowed) {
+        if let Some(value) = written.filter(|_| is_volatile(path.as_str()) && !is_allowed) {
             let message = format!(
                 "`{}` would store its data in {path}, which is cleaned periodically or at boot",
                 role.name
@@ -308,6 +312,9 @@ pub(super) fn directories(cluster: &Cluster, host: &ClusterHost, diagnostics: &m
             let mut help = "use a persistent directory, for example under /var/lib".to_owned();
             if can_be_allowed {
                 help = format!("{help}; to keep an existing directory, set `{ALLOWS_TMP} = true`");
+            } else {
+                help += "; if the service has data there, stop it on one host at a time, move the directory, \
+                         change the path in its own configuration, and start it";
             }
             diagnostics.push(Diagnostic::new(&value.place, message).help(help));
         }

@@ -24,6 +24,7 @@ mod settings;
 mod vars;
 
 pub use check::check_release;
+pub use collisions::is_volatile;
 pub use context::{ClusterContext, HostContext};
 pub use credentials::{Certificate, Credentials, ExternalCredentials, Unsigned};
 pub(crate) use ensemble::shape as shape_of_ensembles;

@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use apps::reset;
 use config::desired::DesiredHost;
-use config::inventory::Rollout;
+use config::inventory::{Drain, Rollout};
 use config::receipt::Receipt;
 use facts::finding::{Finding, Level};
 use facts::{Facts, MountState};
 use model::diagnostic::commas;
 use model::{HostName, HostPath};
 use planner::checks::Command;
-use planner::plan::{self, Action, HostPlan, PlanError};
+use planner::plan::{self, Action, HostPlan, PlanError, ReturningAgent};
 use planner::rollout::{self, Graph, PlannedHost};
 use repository::{PackageSet, RepositoryError};
 
@@ -120,13 +120,36 @@ fn volumes(host: &mut HostRun<'_>) -> Option<Finding> {
             .iter()
             .any(|directory| path.strip_prefix(directory.as_str()).is_some_and(|rest| rest.starts_with('/')))
     };
+    let stays_in_use = ReturningAgent::of(plan, host.desired(), facts).is_some_and(|agent| agent.keeps_id);
     let answers = host.answers_to(&[reset::question()]);
-    reset::finding(host.name(), answers.first()?, |path| is_in(&purged, path) && !is_in(&spared, path))
+    let is_deleted = |path: &str| is_in(&purged, path) && !is_in(&spared, path);
+    reset::finding(host.name(), answers.first()?, stays_in_use, is_deleted)
+}
+
+/// Reports the tasks with volumes that the reset kills on an agent that returns to its site.
+fn killed_residents(host: &mut HostRun<'_>, may_drain: bool, is_accepted: bool) -> Option<Finding> {
+    let (desired, facts, plan) = (host.desired(), host.facts()?, host.steps()?);
+    let list = match ReturningAgent::of(plan, desired, facts)?.keeps_id {
+        false => &desired.unit_with_tasks()?.tasks.as_ref()?.listed_by,
+        // As in `apply`, a drain has its own guard, and `drain = "never"` accepts the risk.
+        true if !may_drain || plan.steps.iter().any(|step| matches!(step.action, Action::Drain(_))) => {
+            return None;
+        }
+        true => {
+            let restarted =
+                desired.units.iter().filter(|unit| plan.restarts().any(|name| *name == unit.name));
+            restarted.filter(|unit| facts.is_running(&unit.name)).find_map(|unit| unit.ends_tasks.as_ref())?
+        }
+    };
+    let questions =
+        reset::resident_questions(desired.facts.iter().find(|fact| fact.name == *list)?.script.to_string());
+    let answers = host.answers_to(&questions);
+    reset::killed_residents(host.name(), &answers, is_accepted)
 }
 
 impl Mission for Reset {
     fn switches(&self) -> Switches {
-        Switches { ends_tasks: true, ..Switches::default() }
+        Switches { ends_tasks: true, can_be_strict: true, ..Switches::default() }
     }
 
     fn packages(&self, _host: &HostName, _facts: &Facts) -> Result<Option<Arc<PackageSet>>, RepositoryError> {
@@ -139,7 +162,16 @@ impl Mission for Reset {
 
     fn check(&self, run: &mut Run<'_>) -> Result<Vec<Finding>, RunError> {
         run.refuse_foreign_hosts()?;
-        let findings = run.on_all(|host| [self.kept_data(host), not_restored(host), volumes(host)])?;
+        let may_drain = run.input().cluster.rollout.drain != Drain::Never;
+        let is_accepted = run.skips(apps::volumes::CHECK);
+        let findings = run.on_all(|host| {
+            [
+                self.kept_data(host),
+                not_restored(host),
+                volumes(host),
+                killed_residents(host, may_drain, is_accepted),
+            ]
+        })?;
         Ok(findings.into_iter().flatten().flatten().chain(run.problems_in_facts(Command::Reset)).collect())
     }
 

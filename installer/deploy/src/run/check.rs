@@ -11,7 +11,7 @@ use crate::event::{Event, Outcome, Phase};
 use facts::finding::{Finding, Level};
 use facts::{FactsQuery, NewPackage, Question, problems};
 use planner::checks::{self, Command, Input, Subject, Surroundings, frameworks};
-use planner::plan::{HostPlan, PlanError};
+use planner::plan::{HostPlan, PlanError, ReturningAgent};
 use repository::{PackageSet, VerifiedPackages};
 
 /// Selects the hosts that run the extra queries needed by the preflight checks, such as whether other hosts are
@@ -115,12 +115,17 @@ impl Run<'_> {
     /// Lists the tasks of other frameworks that the plans kill. A skipped check still lists them, as warnings.
     fn killed_tasks(&mut self, mission: &dyn Mission) -> Result<Vec<Finding>, RunError> {
         let (cluster, switches) = (self.options.cluster, mission.switches());
-        if switches.ends_tasks || !self.hosts.iter().any(HostRun::is_busy) {
+        if !self.hosts.iter().any(HostRun::is_busy) {
             return Ok(Vec::new());
         }
         let is_strict = cluster.rollout.strict && switches.can_be_strict && !self.skips(frameworks::CHECK);
         let findings = self.on_all(|host| {
-            let question = frameworks::question(cluster, &host.subject()?)?;
+            let subject = host.subject()?;
+            // The tasks on an agent that returns to its site are meant to outlive the reset.
+            if switches.ends_tasks {
+                ReturningAgent::of(subject.plan.ok()?, subject.desired, subject.facts)?;
+            }
+            let question = frameworks::question(cluster, &subject)?;
             let answer = host.answers_to(&[question]).pop()?;
             Some(frameworks::findings(cluster, &host.subject()?, &answer, is_strict))
         })?;

@@ -1,5 +1,6 @@
 //! Reads the programs that a run takes over, and shows what it changes in them.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -46,10 +47,14 @@ pub(super) fn read_site_files(
     facts: &mut Facts,
     desired: &DesiredHost,
 ) -> Result<(), HostError> {
-    let files = site_files(desired, facts).into_iter().map(|path| (path, None)).collect();
-    let query = FactsQuery { files, ..FactsQuery::default() };
-    if !query.files.is_empty() {
-        facts.files.extend(host.facts(&query)?.files);
+    let mut queried = BTreeSet::new();
+    // The first files can refer to further ones.
+    for _ in 0..2 {
+        let paths = site_files(desired, facts).into_iter().filter(|path| queried.insert(path.clone()));
+        let query = FactsQuery { files: paths.map(|path| (path, None)).collect(), ..FactsQuery::default() };
+        if !query.files.is_empty() {
+            facts.files.extend(host.facts(&query)?.files);
+        }
     }
     Ok(())
 }

@@ -20,7 +20,7 @@ fn process_script() -> String {
     script
 }
 
-/// Only the leader `m2` lists the agents, of which `a2` is unreachable.
+/// Only the leader `m2` lists the agents, of which `a2` is unreachable. Marathon is in a container on `a1`.
 fn hosts(wave: &Wave) -> Result<MemoryHosts, RunError> {
     let hosts = MemoryHosts::new(wave.keys().cloned());
     for (label, reached_at) in wave {
@@ -37,6 +37,7 @@ fn hosts(wave: &Wave) -> Result<MemoryHosts, RunError> {
         let items = [
             ("hostname", name.to_owned()),
             ("addresses", format!("2: eth0 inet {address}/24")),
+            ("container-routes", if name == "a1" { "172.18.0.0/16" } else { "" }.to_owned()),
             ("unit", format!("{program}.service")),
             ("arguments", format!("{program}\0--zk=zk://127.0.0.1:2181,zk1:2181/mesos\0")),
         ];
@@ -45,6 +46,7 @@ fn hosts(wave: &Wave) -> Result<MemoryHosts, RunError> {
         if name == "m2" {
             state["slaves"] =
                 json!([{"pid": "it@10.0.0.11:5051"}, {"pid": "it@10.0.0.12:5051", "hostname": "a2"}]);
+            state["frameworks"] = json!([{"name": "marathon", "pid": "scheduler@172.18.0.2:9000"}]);
         }
         host.lines
             .extend([(process_script(), lines.concat() + "end"), ("/state".to_owned(), state.to_string())]);
@@ -54,10 +56,11 @@ fn hosts(wave: &Wave) -> Result<MemoryHosts, RunError> {
 }
 
 #[test]
-fn a_follower_leads_to_every_host_once() {
-    let site = discover(&"alias".parse().unwrap(), 2, hosts).unwrap();
+fn a_follower_leads_to_every_host_once_and_to_no_container() {
+    let site = discover(&"alias".parse().unwrap(), 2, false, hosts).unwrap();
     let found = Vec::from_iter(site.hosts.iter().map(|host| format!("{} {}", host.name, host.address)));
     assert_eq!(found, ["m1 10.0.0.1", "m2 10.0.0.2", "a1 10.0.0.11"]);
+    assert_eq!(site.containers, ["172.18.0.2".parse::<model::HostName>().unwrap()]);
     assert!(
         matches!(&*site.unread, [only] if only.message.starts_with("cannot read a2: ")),
         "{:?}",

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use config::desired::DesiredHost;
 use config::inventory::Drain;
-use deploy::mission::{Converge, Reboot};
+use deploy::mission::{Converge, Reboot, Reset};
 use deploy::run::RunError;
 use facts::finding::Finding;
 use planner::checks;
@@ -159,4 +159,67 @@ fn volumes_are_guarded_while_a_host_has_the_role_that_the_inventory_lost() {
     bench.hosts.host("m").receipt.as_mut().unwrap().files.insert(role, model::Digest::of("db"));
     let Err(RunError::Whole(refusals)) = reboot_agent(&bench, &desired) else { panic!("it was not refused") };
     assert_eq!(refusals[0].name, "volumes");
+}
+
+/// Marks the agent and Docker as the site's, so that a reset restarts both.
+fn with_returning_agent(bench: &Bench, desired: &mut [DesiredHost]) {
+    let mut host = bench.hosts.host("a");
+    let receipt = host.receipt.as_mut().unwrap();
+    for unit in desired[1].units.iter_mut().filter(|unit| unit.tasks.is_some() || unit.ends_tasks.is_some()) {
+        unit.reads.push(path(&1));
+        receipt.found_units.insert(unit.name.clone());
+    }
+    receipt.files.insert(path(&1), model::Digest::of("ours"));
+}
+
+fn reset_agent(bench: &Bench, desired: &[DesiredHost]) -> Result<Done, RunError> {
+    bench.run(&desired[1..], |_| Reset::default())
+}
+
+#[test]
+fn a_reset_kills_other_frameworks_on_a_sites_agent_only_with_consent() {
+    let (bench, desired) = shared_agent();
+    bench.hosts.host("a").receipt.as_mut().unwrap().found_units.clear();
+    assert_eq!(outcome(reset_agent(&bench, &desired), CHECK).unwrap(), "", "the agent is the tool's own");
+
+    let (mut bench, mut desired) = shared_agent();
+    with_returning_agent(&bench, &mut desired);
+    assert_eq!(outcome(reset_agent(&bench, &desired), CHECK).unwrap_err(), BATCH);
+    let agent = "mesos-slave.service".parse().unwrap();
+    bench.hosts.host("a").receipt.as_mut().unwrap().renewed_units.insert(agent);
+    assert_eq!(outcome(reset_agent(&bench, &desired), CHECK).unwrap_err(), format!("{BATCH}\n{CRON}"));
+    assert!(bench.hosts.all().all(|host| host.done.is_empty()));
+    bench.skip.insert(CHECK);
+    assert!(outcome(reset_agent(&bench, &desired), CHECK).is_ok());
+}
+
+#[test]
+fn a_reset_kills_a_container_with_a_volume_on_a_sites_agent_only_with_consent() {
+    let reset = |containers: Option<&str>, is_accepted: bool| {
+        let (mut bench, mut desired) = shared_agent();
+        with_returning_agent(&bench, &mut desired);
+        bench.skip.extend([CHECK].into_iter().chain(is_accepted.then_some("volumes")));
+        let list = desired[1].facts.iter().find(|fact| fact.name.as_str() == "docker_tasks").unwrap();
+        let [volumes, tasks] = apps::reset::resident_questions(list.script.to_string());
+        let directory = Some("/var/lib/mesos/volumes/roles/db/db#data#1");
+        for (question, text) in
+            [(volumes, Some("1 db#data#1")), (tasks, containers), (apps::reset::question(), directory)]
+        {
+            let facts::Question::Script(script) = question else { panic!("it is no script") };
+            bench.hosts.host("a").lines.extend(text.map(|text| (script, text.to_owned())));
+        }
+        let seen = |findings: Vec<Finding>| {
+            String::from_iter(findings.into_iter().filter(|it| it.name == "volumes").map(|it| it.seen))
+        };
+        match reset_agent(&bench, &desired) {
+            Ok(done) => Ok(seen(done.findings)),
+            Err(RunError::Whole(findings)) => Err(seen(findings)),
+            Err(error) => panic!("{error}"),
+        }
+    };
+    let loss = "the reset kills the tasks of /db, which could lose their persistent volumes";
+    assert_eq!(reset(Some("2 db.1 web.1"), false).unwrap_err(), loss);
+    assert_eq!(reset(Some("2 db.1 web.1"), true).unwrap(), loss);
+    assert_eq!(reset(Some("1 web.1"), false).unwrap(), "", "the volume stays in use");
+    assert!(reset(None, false).unwrap().starts_with("cannot determine"), "the host is broken");
 }

@@ -9,12 +9,13 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::mesos::{Peer, host_of};
-use super::{Reader, Running, Service};
+use super::{Program, Reader, Running, Service};
 use crate::{Answer, http_answer};
 use policy::Stored;
 
 /// Profiles refer to networks, so those come first.
 pub(super) const ETCD: &[(&str, Reader)] = &[
+    ("/version", read_version),
     ("/v2/members", read_members),
     ("/v2/keys/calico/v1/ipam/v4/pool?sorted=true", read_pools),
     ("/v2/keys/calico/bgp/v1/host?recursive=true", read_nodes),
@@ -77,6 +78,11 @@ pub(super) fn endpoint(etcd: &Service) -> (Option<Ipv4Addr>, u16) {
     (host_of(url).parse().ok(), url.rsplit(':').next().and_then(|port| port.parse().ok()).unwrap_or(2379))
 }
 
+/// A proxy is no member, and has no data.
+pub(super) fn is_proxy(etcd: &Service) -> bool {
+    etcd.value("ETCD_PROXY").is_some_and(|mode| mode != "off")
+}
+
 /// etcd also responds with 404 if its v2 API is disabled, but without this code.
 pub(super) fn is_missing_key(answer: &Answer) -> bool {
     let text = answer.text().unwrap_or_default();
@@ -92,10 +98,20 @@ fn children(body: &str) -> Option<Vec<Key>> {
     crate::json_as(body).map(|response: Response| response.node.nodes)
 }
 
+/// Before 2.1, the response is plain text.
+fn read_version(running: &mut Running, body: &str) -> Option<()> {
+    let json = crate::json(body).unwrap_or_default();
+    let version = json["etcdserver"].as_str().or_else(|| body.trim().strip_prefix("etcd "))?;
+    if let Some(etcd) = running.services.get_mut(&Program::Etcd) {
+        etcd.version = Some(format!("{version:.50}").parse().ok()?);
+    }
+    Some(())
+}
+
 fn read_members(running: &mut Running, body: &str) -> Option<()> {
     let list = crate::json(body)?;
     let members = list["members"].as_array()?.iter().take(MOST);
-    running.peers.extend(members.filter_map(|member| Peer::new(member["peerURLs"][0].as_str()?, "")));
+    running.etcd_members.extend(members.filter_map(|member| Peer::new(member["peerURLs"][0].as_str()?, "")));
     Some(())
 }
 
@@ -153,6 +169,9 @@ fn read_networks(running: &mut Running, body: &str) -> Option<()> {
 
 fn read_profiles(running: &mut Running, body: &str) -> Option<()> {
     let keys = children(body)?;
+    if keys.is_empty() && running.calico.is_none() {
+        return Some(());
+    }
     let profiles = BTreeMap::from_iter(
         keys.iter().map(|key| (key.name(), json!({"rules": key.child("rules"), "tags": key.child("tags")}))),
     );

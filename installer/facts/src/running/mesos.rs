@@ -16,6 +16,9 @@ pub(super) const AGENT: &[(&str, Reader)] = &[("/state", read_agent)];
 /// The maximum number of tasks or agents that are read.
 const MOST: usize = 20_000;
 
+/// The maximum number of servers that are read from a URL.
+const MOST_SERVERS: usize = 15;
+
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Task {
     pub id: String,
@@ -37,6 +40,26 @@ impl Peer {
     pub fn new(place: &str, name: &str) -> Option<Self> {
         let name = name.parse().ok().filter(|_| name.parse::<Ipv4Addr>().is_err());
         Some(Self { address: host_of(place).parse().ok()?, name })
+    }
+}
+
+/// One of the servers that a program is configured to use.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Server {
+    pub host: HostName,
+    pub port: u16,
+}
+
+impl Server {
+    /// Parses `[SCHEME://][LOGIN@]HOST[:PORT],…[/PATH]`.
+    pub fn list(url: &str, default_port: u16) -> Vec<Self> {
+        let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
+        let servers = rest.rsplit('@').next().and_then(|rest| rest.split('/').next()).unwrap_or_default();
+        let server = |text: &str| match text.split_once(':') {
+            Some((host, port)) => Some(Self { host: host.parse().ok()?, port: port.parse().ok()? }),
+            None => Some(Self { host: text.parse().ok()?, port: default_port }),
+        };
+        servers.split(',').filter_map(server).take(MOST_SERVERS).collect()
     }
 }
 
@@ -105,6 +128,13 @@ fn read(running: &mut Running, program: Program, body: &str) -> Option<State> {
     service
         .effective
         .extend(bounded(flags.chain(announced).map(|(name, value)| (name.to_owned(), value.to_owned()))));
+    // Only the program has read the file, which may hold a login.
+    for flag in ["zk", "master"] {
+        let in_file = service.settings.get_mut(flag).filter(|url| url.starts_with("file://"));
+        if let Some((url, read)) = in_file.zip(service.effective.get(flag)) {
+            url.clone_from(read);
+        }
+    }
     Some(state)
 }
 
@@ -113,8 +143,8 @@ fn read_master(running: &mut Running, body: &str) -> Option<()> {
     let agents = state.slaves.iter().map(|agent| Peer::new(&agent.pid, &agent.hostname));
     let marathons =
         state.frameworks.iter().filter(|framework| framework.name.to_lowercase().contains("marathon"));
-    let marathons = marathons.map(|marathon| Peer::new(&marathon.pid, &marathon.hostname));
-    running.peers.extend(agents.chain(marathons).take(MOST).chain([Peer::new(&state.leader, "")]).flatten());
+    running.marathons.extend(marathons.filter_map(|it| Peer::new(&it.pid, &it.hostname)).take(MOST));
+    running.peers.extend(agents.take(MOST).chain([Peer::new(&state.leader, "")]).flatten());
     Some(())
 }
 

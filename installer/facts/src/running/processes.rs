@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
+use ipnet::Ipv4Net;
 
 use super::settings::{Settings, assignments, settings};
-use super::{Peer, Program, Running, Service, mesos};
+use super::{Companion, Peer, Program, Running, Service, calico, mesos};
 use crate::{Answer, Question};
+use model::UnitName;
 use model::diagnostic::Explanation;
 
 /// The maximum size in bytes of the script's output.
@@ -40,7 +42,7 @@ pub(super) fn parse(answer: &Answer) -> Result<Running, Explanation> {
     for line in lines.ok_or("the response is incomplete or too long")?.lines() {
         let (kind, encoded) = line.split_once(' ').unwrap_or((line, ""));
         let bytes = BASE64_STANDARD.decode(encoded).map_err(|_| "an invalid response")?;
-        if kind == "unit" {
+        if ["unit", "container", "process"].contains(&kind) {
             processes.push(Items::default());
         }
         processes
@@ -56,6 +58,7 @@ pub(super) fn parse(answer: &Answer) -> Result<Running, Explanation> {
     };
     let domain = host.text("canonical-name").strip_prefix(host.text("hostname"));
     let mut running = Running {
+        container_networks: networks(host.text("container-routes")).collect(),
         domain: domain.and_then(|rest| Some(format!("{:.253}", rest.strip_prefix('.')?))),
         drops_forwarded: !host.text("forward-policy").is_empty(),
         names: host.text("hosts").lines().rev().filter_map(entry).collect(),
@@ -74,8 +77,19 @@ pub(super) fn parse(answer: &Answer) -> Result<Running, Explanation> {
 
 /// `inherited` has the variables that systemd gives to every service, and so also to the tool's.
 fn add_process(running: &mut Running, process: &Items<'_>, inherited: &Settings) {
-    let words = Vec::from_iter(process.text("arguments").split_terminator('\0').map(str::to_owned));
+    let command = process.0.get("process").map_or(process.text("arguments"), String::as_str);
+    let words = Vec::from_iter(command.split_terminator('\0').map(str::to_owned));
+    let container = crate::json(process.text("container"));
+    let unit = process.text("unit").parse::<UnitName>().ok();
+    running.companions.extend(Companion::of(&words, unit.clone(), container.as_ref()));
     let Some((program, _)) = Program::of_command(&words) else { return };
+    if let Some(record) = container {
+        let settings = settings(program, &words, &assignments(process.text("environment").split('\0')));
+        return running.add_container(program, &record, settings);
+    }
+    if !process.0.contains_key("unit") {
+        return;
+    }
     // Of two instances, a run replaces the one in the role's unit.
     if running.services.contains_key(&program) && process.text("unit") != program.unit() {
         return;
@@ -92,15 +106,14 @@ fn add_process(running: &mut Running, process: &Items<'_>, inherited: &Settings)
     }
     let package = process.text("package").lines().find_map(|line| line.split_once('='));
     let mut service = Service {
-        unit: process.text("unit").parse().ok(),
+        unit,
         settings: settings(program, &words, &variables),
         package: package.and_then(|(name, _)| name.parse().ok()),
         version: package.and_then(|(_, version)| version.parse().ok()),
         ..Service::default()
     };
     if program == Program::Etcd {
-        // A proxy is no member, and has no data.
-        if service.value("ETCD_PROXY").is_some_and(|mode| mode != "off") {
+        if calico::is_proxy(&service) {
             return;
         }
         let directory = format!("{}.etcd", service.value("ETCD_NAME").unwrap_or("default"));
@@ -115,7 +128,15 @@ fn add_process(running: &mut Running, process: &Items<'_>, inherited: &Settings)
     running.services.insert(program, service);
     if program == Program::Docker {
         add_containers(running, process);
+        running.container_networks.extend(networks(process.text("container-addresses")));
     }
+}
+
+/// Parses lines that each have a network or an address.
+fn networks(lines: &str) -> impl Iterator<Item = Ipv4Net> {
+    lines
+        .lines()
+        .filter_map(|line| line.parse().or_else(|_| line.parse::<Ipv4Addr>().map(Ipv4Net::from)).ok())
 }
 
 /// Adds the settings that a program takes from its process.

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Prints the cluster's programs that run as services, as lines `KIND BASE64`. A line `unit` starts each process.
+# Prints the cluster's programs as lines `KIND BASE64`. Each process starts with a line `unit`, `container` or `process`.
 
 # item KIND: prints up to 256 KiB of its input.
 item() { echo "$1 $(head -c 262144 | base64 -w0)"; }
@@ -18,6 +18,14 @@ is_service() {
     [[ /proc/$main/exe -ef /bin/sh || /proc/$main/exe -ef /bin/bash ]] && grep -qx "PPid:.$main" "/proc/$1/status"
 }
 
+docker_api() { curl -s -m 8 --noproxy '*' --unix-socket /var/run/docker.sock "http://docker$1"; }
+
+# is_contained PID: whether the process is in one of the site's containers, which excludes tasks. Sets $container.
+is_contained() {
+    [[ $(<"/proc/$1/cgroup") =~ .*docker[-/]([0-9a-f]{64}) ]] && ! grep -qz ^MESOS_SANDBOX= "/proc/$1/environ" &&
+        container=$(docker_api "/containers/${BASH_REMATCH[1]}/json") && [[ $container == *'"Id"'* ]]
+}
+
 # zookeeper PID FILE
 zookeeper() (
     cd "/proc/$1/cwd" && [ -f "$2" ] || exit
@@ -31,8 +39,9 @@ docker_daemon() {
     program=$(readlink "/proc/$1/exe")
     rpm -qf --qf '%{NAME}=%{VERSION}\n' "${program% (deleted)}" /usr/bin/dockerd | item package
     for name in calico-node calico-libnetwork; do
-        curl -s -m 8 --noproxy '*' --unix-socket /var/run/docker.sock "http://docker/containers/$name/json" | item "$name"
+        docker_api "/containers/$name/json" | item "$name"
     done
+    docker_api /containers/json | grep -o '"IPAddress":"[0-9.]\+"' | cut -d '"' -f 4 | item container-addresses
 }
 
 # connections PID: the remote ends of its connections. Masters list each other nowhere, but their replicas are connected.
@@ -47,11 +56,24 @@ item hosts </etc/hosts
 iptables-save | grep '^:FORWARD DROP' | item forward-policy
 systemctl show-environment | item environment
 ip -o -4 addr show | item addresses
-programs='(^|/)(mesos-(master|slave|agent)|etcd|dockerd(-current)?|marathon[^/]*)$|^(daemon|mesosphere\.marathon\.Main)$|^org\.apache\.zookeeper\.server\.'
+ip -4 route show | grep -E ' dev (docker0|cali[0-9a-f]+) ' | cut -d ' ' -f 1 | item container-routes
+programs='(^|/)(mesos-(master|slave|agent)|etcd|dockerd(-current)?|(haproxy|marathon|mesos-dns)[^/]*)$'
+programs+='|^(daemon|mesosphere\.marathon\.Main)$|^org\.apache\.zookeeper\.server\.'
+others=0
 # shellcheck disable=SC2013 # the paths contain no spaces
 for file in $(grep -lszE "$programs" /proc/[0-9]*/cmdline); do
     pid=${file//[!0-9]/} words=()
-    is_service "$pid" || continue
+    if ! is_service "$pid"; then
+        if is_contained "$pid"; then
+            echo "$container" | item container
+            item arguments <"$file"
+            item environment <"/proc/$pid/environ"
+        # Any user can start these, so their number is limited.
+        elif [ $((others += 1)) -le 200 ]; then
+            head -c 300 "$file" | item process
+        fi
+        continue
+    fi
     while IFS= read -r -d '' word; do words+=("$word"); done <"$file"
     echo "$unit" | item unit
     item arguments <"$file"

@@ -86,6 +86,7 @@ fn variable(program: Program, name: &str, value: &str) -> Option<String> {
         Program::MesosMaster | Program::MesosAgent if name.starts_with("MESOS_NATIVE_") => plain(),
         Program::MesosMaster | Program::MesosAgent => flag("MESOS_").or_else(plain),
         Program::Marathon if name == "MESOSPHERE_HTTP_CREDENTIALS" => flag("MESOSPHERE_"),
+        Program::Marathon if name == "MESOSPHERE_KEYSTORE_PASS" => Some("ssl_keystore_password".to_owned()),
         Program::Marathon => flag("MARATHON_CMD_").or_else(|| flag("MARATHON_")).or_else(plain),
         // The unit has already expanded a variable with options.
         Program::Docker => plain().filter(|_| !value.starts_with('-')),

@@ -2,9 +2,10 @@
 
 use super::Command::{self, Apply, Reboot, Reset, Restore, Rollback, Status, Verify};
 use super::{
-    Check, Input, Problem, clock, data_space, downgrade, firewall, flags, frameworks, host, identity, images,
-    left_out, membership, mounts, moved_data, other_clusters, peers, policy, ports, remaining, restore,
-    running_apps, secrets, security, source_address, tls, transaction, unit_files, update, work_dir,
+    Check, Input, Problem, architecture, clock, data_space, downgrade, etcd_upgrade, firewall, flags,
+    frameworks, host, identity, images, left_out, membership, mounts, moved_data, other_clusters, peers,
+    policy, ports, protections, remaining, requirements, restore, running_apps, secrets, security,
+    source_address, tls, transaction, unit_files, update, work_dir,
 };
 use facts::finding::{Finding, Level};
 
@@ -286,6 +287,26 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         judge: Judge::Facts(downgrade::downgrade),
     },
     BuiltIn {
+        name: "etcd-upgrade",
+        about: "an upgrade of etcd skips no minor version",
+        looks_at: "the versions of the running etcd and of its package, compared with the one in the tool's repository",
+        why: "etcd may be unable to read its data, and the old package does not return",
+        remedy: "keep that etcd with `[external.etcd]`, or first upgrade it one minor version at a time",
+        level: Level::Failed,
+        commands: &[Apply],
+        judge: Judge::Facts(etcd_upgrade::unsupported),
+    },
+    BuiltIn {
+        name: "architecture",
+        about: "no package that the run installs is already installed for another architecture",
+        looks_at: "the architectures of the installed packages",
+        why: "both would stay installed, and the run would fail after replacing the other packages",
+        remedy: "remove the package from rpm's database, as the check describes",
+        level: Level::Failed,
+        commands: &[Apply, Restore],
+        judge: Judge::Facts(architecture::other_architectures),
+    },
+    BuiltIn {
         name: "provided",
         about: "each package listed in `[packages] provided` is installed, or available from the host's own \
              repositories",
@@ -351,7 +372,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
              agent's restart",
         remedy: "wait for the tasks to finish, or exclude their agents with `--limit`",
         level: Level::Failed,
-        commands: &[Apply, Rollback, Reboot],
+        commands: &[Apply, Rollback, Reboot, Reset],
         judge: Judge::Engine,
     },
     BuiltIn {
@@ -390,7 +411,8 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     },
     BuiltIn {
         name: "takeover",
-        about: "the first run on a host changes no setting that a running application relies on",
+        about: "the first run on a host changes no setting that a running application relies on, and drops no \
+             password or access rule",
         looks_at: "the arguments and environment of the running programs, Mesos' flags, and Marathon's applications",
         why: "an application could lose its user, its definition, its addresses, or the only agents that it may run on",
         remedy: "add the inventory line that the check prints, or start from `init --import`",
@@ -612,6 +634,12 @@ pub(super) const PARTS: &[Part] = &[
         check: "marathon-framework",
         commands: &[Apply],
         judge: Judge::Answers(running_apps::changed_user),
+    },
+    Part { check: "takeover", commands: &[Apply], judge: Judge::Facts(protections::dropped) },
+    Part {
+        check: "docker-command",
+        commands: &[Rollback, Reboot],
+        judge: Judge::Facts(|input| requirements::of_check(input, "docker-command")),
     },
     Part { check: "old-secrets", commands: &[Rollback], judge: Judge::Facts(secrets::old_in_record) },
     Part {

@@ -6,7 +6,7 @@
 use serde::Deserialize;
 
 use super::{Subject, strict_level};
-use crate::plan::Interruption;
+use crate::plan::{Interruption, unhealthy};
 use config::desired::{HealthCheck, Probe};
 use config::resolve::Cluster;
 use config::roles::service_of;
@@ -65,9 +65,9 @@ pub fn findings(cluster: &Cluster, subject: &Subject<'_>, answer: &Answer, is_st
         subject.problem(strict_level(refuses), seen, format!("{fix}{consent}")).finding(CHECK)
     };
     let Some(State { frameworks }) = answer.body().ok().and_then(|body| facts::json_as(&body)) else {
-        // The run may be what repairs an unhealthy agent.
+        // The run may be what repairs or removes an unhealthy agent.
         let is_healthy =
-            subject.plan.is_ok_and(|plan| plan.unhealthy.is_empty()) && subject.host.runs("mesos-agent");
+            unhealthy(subject.desired, subject.facts).is_empty() && subject.host.runs("mesos-agent");
         let seen = "the agent does not list its tasks, so the run may kill those of other frameworks";
         let fix = "Check that the agent serves `/state`.";
         return Vec::from_iter(is_strict.then(|| finding(is_healthy, seen.to_owned(), fix)));

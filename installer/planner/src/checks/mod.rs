@@ -8,12 +8,14 @@
 //! everything known about a host is reported by that host and cannot be verified. So one host's problem must not block
 //! changes to other hosts, and only cluster-wide problems refuse the run.
 
+mod architecture;
 mod built_in;
 mod clock;
 mod command;
 mod competing;
 mod data_space;
 mod downgrade;
+mod etcd_upgrade;
 mod firewall;
 mod flags;
 pub mod frameworks;
@@ -30,6 +32,7 @@ mod own_networks;
 mod peers;
 mod policy;
 mod ports;
+mod protections;
 mod reboot;
 mod registry;
 mod remaining;

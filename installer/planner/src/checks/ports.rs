@@ -64,6 +64,25 @@ fn held(subject: &Subject<'_>, unit: &ManagedUnit, ports: PortRange, listener: &
              Calico's records stay.",
         );
     }
+    let holder = listener.process.as_ref().and_then(|process| process.unit.as_deref());
+    // A published port belongs to Docker's proxy.
+    if holder.is_some_and(|holder| {
+        holder == "docker.service" || holder.starts_with("docker") && !holder.ends_with(".service")
+    }) {
+        let role = &unit.role;
+        let keep = match [Program::ZooKeeper, Program::Etcd].iter().any(|it| it.role() == role.as_str()) {
+            true => format!(
+                "If it is the cluster's {role}, remove that role, and list the servers in `[external.{role}]`."
+            ),
+            false => "Find it with `docker ps`.".to_owned(),
+        };
+        return subject.exclude(
+            format!("a container is listening on port {}, which {} needs", listener.port, unit.name),
+            format!(
+                "{keep} To free the port, stop the container, or give `{role}` another port in `[vars]`."
+            ),
+        );
+    }
     let protocol = if listener.udp { "udp" } else { "tcp" };
     let (holder, remedy) = match &listener.process {
         Some(process) => {

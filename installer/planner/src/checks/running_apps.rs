@@ -73,7 +73,9 @@ fn reliance<'a>(difference: &'a Difference, subject: &Subject<'a>) -> Option<Rel
 pub(super) fn takeover(input: &Input<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
     for (subject, answers) in input.asked() {
-        problems.extend(subject.facts.running.unread.iter().map(|cause| {
+        let running = &subject.facts.running;
+        let of_etcd = running.unread_etcd.iter().filter(|_| subject.host.has(Program::Etcd.role()));
+        problems.extend(running.unread.iter().chain(of_etcd).map(|cause| {
             let seen = format!("the list of changed settings is incomplete: {cause}");
             subject.warn(seen, "Compare the plan's files with the host's own settings.")
         }));
@@ -91,6 +93,13 @@ fn stopped(
     difference: &Difference,
     apps: Option<&[App]>,
 ) -> Option<Problem> {
+    if difference.is_volatile() {
+        let seen = format!(
+            "the run would abandon data in a temporary directory: {}'s {difference}",
+            difference.program
+        );
+        return Some(subject.problem(Level::Failed, seen, difference.steps_to_move()));
+    }
     let reliance = reliance(difference, subject)?;
     let change = format!("the change of {}'s {difference}", difference.program);
     let keep = match Line::keeping(difference, subject.host, &cluster.roles) {

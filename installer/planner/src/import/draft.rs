@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::ensembles::Ensembles;
 use super::site::SiteHost;
 use crate::takeover::{Line, quoted};
 use config::resolve::Cluster;
@@ -38,6 +39,7 @@ pub(super) struct Draft<'a> {
     pub(super) release: String,
     pub(super) containerizers: BTreeSet<&'static str>,
     pub(super) provided: BTreeSet<&'a str>,
+    pub(super) ensembles: Ensembles<'a>,
     pub(super) vars: BTreeSet<Line>,
     pub(super) hosts: Vec<Host<'a>>,
     /// The tables of the network policy.
@@ -147,6 +149,16 @@ impl Draft<'_> {
             text.push("\n[ssh]".to_owned());
             text.extend(user.map(|user| format!("user = {}", quoted(user))));
             text.extend(port.map(|port| format!("port = {port}")));
+        }
+        let Ensembles { external_etcd, external_zookeeper, .. } = &self.ensembles;
+        for (role, key, list) in
+            [("zookeeper", "servers", external_zookeeper), ("etcd", "endpoints", external_etcd)]
+        {
+            text.extend(
+                (!list.is_empty()).then(|| {
+                    format!("\n[external.{role}]  # it stays the site's\n{}", Line::list(key, list))
+                }),
+            );
         }
         text.push("\n[rollout]\nagents_at_once = 1".to_owned());
         text.push("strict = true  # refuse to kill the tasks of a framework other than Marathon".to_owned());

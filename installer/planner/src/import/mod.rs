@@ -4,10 +4,12 @@
 //! are omitted, and the import agrees with the plan.
 
 mod draft;
+mod ensembles;
 mod release;
 mod roles;
 mod settings;
 mod site;
+mod unmanaged;
 
 pub use draft::Options;
 pub use site::{Site, SiteHost};
@@ -16,6 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use self::draft::{Draft, Host};
+use self::ensembles::{Ensembles, serves_calico};
 use crate::takeover::{Line, pool_lines};
 use config::desired::DesiredHost;
 use config::inventory::{Parsed, PathBase};
@@ -38,13 +41,13 @@ pub struct Imported {
 }
 
 /// # Errors
-/// The first host is no master, no release fits, or the hosts do not form a cluster.
+/// The first host is no master, a master or Marathon is in a container, no release fits, or the hosts do not form a cluster.
 pub fn import(site: &Site, options: &Options<'_>, data: &Data) -> Result<Imported, Explanation> {
     let roles = Arc::new(Catalogue::load(data).map_err(|error| error.explanation())?);
     let templates = Templates::load(data, &roles).map_err(|error| error.explanation())?;
     let mut draft = outline(site, *options, data)?;
-    let (mut warnings, mut errors) = (Vec::new(), unread(site));
-    if site.services(Program::Marathon).next().is_none() {
+    let (mut warnings, mut errors) = (unmanaged::of_site(site), unread(site, options.calico_only));
+    if !site.runs(Program::Marathon) {
         warnings
             .push("no host runs Marathon as a systemd service, so the tool cannot drain agents".to_owned());
     }
@@ -85,6 +88,7 @@ pub fn import(site: &Site, options: &Options<'_>, data: &Data) -> Result<Importe
 /// The inventory without any settings.
 fn outline<'a>(site: &'a Site, options: Options<'a>, data: &Data) -> Result<Draft<'a>, Explanation> {
     let first = site.hosts.first().ok_or("no host was read")?;
+    unmanaged::reject_containers(site)?;
     if !first.runs(Program::MesosMaster) {
         let message =
             format!("cannot import from {}: no systemd service runs a Mesos master there", first.name);
@@ -95,10 +99,10 @@ fn outline<'a>(site: &'a Site, options: Options<'a>, data: &Data) -> Result<Draf
     if containerizers.is_empty() {
         containerizers.insert("docker");
     }
-    let etcd_hosts = roles::etcd_hosts(site);
+    let ensembles = Ensembles::of(site, options.calico_only)?;
     let host = |found: &'a SiteHost| {
         let own = Some(of_host(found)).filter(|own| !own.is_empty() && *own != containerizers);
-        let roles = roles::roles(found, etcd_hosts.contains(&found.name), options.calico_only);
+        let roles = roles::roles(found, &ensembles, options.calico_only);
         Host { found, roles, lines: Vec::from_iter(own.map(|own| Line::list("containerizers", own))) }
     };
     let mut hosts = Vec::from_iter(site.hosts.iter().map(host).filter(|host| !host.roles.is_empty()));
@@ -113,16 +117,25 @@ fn outline<'a>(site: &'a Site, options: Options<'a>, data: &Data) -> Result<Draf
         release: release::select(site, options.calico_only, data)?,
         provided: packages.map(|package| package.as_str()).collect(),
         containerizers,
+        ensembles,
         vars: BTreeSet::new(),
         hosts,
         policy: String::new(),
     })
 }
 
-fn unread(site: &Site) -> Vec<String> {
+fn unread(site: &Site, calico_only: bool) -> Vec<String> {
     let mut errors = Vec::from_iter(site.unread.iter().map(Explanation::to_string));
+    let misses_records =
+        site.runs(Program::CalicoNode) && site.hosts.iter().all(|it| it.running.calico.is_none());
     for host in &site.hosts {
-        errors.extend(host.running.unread.iter().map(|cause| format!("{}: {cause}", host.name)));
+        let needs_etcd = || !calico_only || misses_records || serves_calico(site, host);
+        let causes =
+            host.running.unread.iter().chain(host.running.unread_etcd.iter().filter(|_| needs_etcd()));
+        errors.extend(causes.map(|cause| format!("{}: {cause}", host.name)));
+    }
+    if misses_records {
+        errors.push("Calico's records were not found, so set `ip_pool` to the pool in use".to_owned());
     }
     let masters = site.services(Program::MesosMaster).count();
     let quorum = site.services(Program::MesosMaster).find_map(|it| it.value("quorum")?.parse::<usize>().ok());
@@ -210,7 +223,8 @@ fn of_hosts(site: &Site, cluster: &Cluster, desired: &[DesiredHost]) -> Vec<Stri
             }
             None => vec!["left out, since it runs no service that this inventory manages".to_owned()],
         };
-        warnings.into_iter().for_each(|warning| hosts.entry(warning).or_default().push(&found.name));
+        let warnings = warnings.into_iter().chain(unmanaged::of_host(found, cluster));
+        warnings.for_each(|warning| hosts.entry(warning).or_default().push(&found.name));
     }
     hosts.into_iter().map(|(warning, hosts)| format!("{}: {warning}", few(hosts))).collect()
 }

@@ -18,6 +18,16 @@ pub(super) fn select(site: &Site, calico_only: bool, data: &Data) -> Result<Stri
         let help = "The master must serve `/state` over HTTP without a password.";
         return Err(Explanation::new(format!("the version of Mesos is unknown: {causes}"), help));
     };
+    // From 1.0 on, followers redirect `/state` and `/slaves` (`Master::Http::state` in src/master/http.cpp of 1.0.0).
+    let masters = || site.services(Program::MesosMaster);
+    let has_followers =
+        masters().count() > 1 || masters().any(|it| it.value("quorum").is_some_and(|n| n != "1"));
+    if has_followers && !running.as_str().starts_with("0.") {
+        return Err(Explanation::new(
+            format!("cannot import Mesos {running} with several masters"),
+            "Mesos 1.0 and later are not supported, except with `--calico-only` and a single master.",
+        ));
+    }
     let (releases, has_stubs) = (Releases::new(data), daemons().any(|daemon| daemon.is_stub));
     let version = |name: &str| releases.packages(name).ok()?.get("mesos")?.version.parse::<Version>().ok();
     let names = data.stems("specs/releases", ".toml").filter(|name| (*name == LAB) == has_stubs);

@@ -2,25 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::site::{Site, SiteHost};
+use super::ensembles::Ensembles;
+use super::site::SiteHost;
 use facts::running::Program;
-use model::HostName;
-
-/// More members would only slow etcd down.
-const MOST_ETCD_MEMBERS: usize = 5;
-
-/// The hosts that run etcd, or else an odd number of masters.
-pub(super) fn etcd_hosts(site: &Site) -> BTreeSet<&HostName> {
-    let with =
-        |program| BTreeSet::from_iter(site.hosts.iter().filter(|it| it.runs(program)).map(|it| &it.name));
-    let (members, masters) = (with(Program::Etcd), with(Program::MesosMaster));
-    // Calico must not get a second, empty etcd because its own could not be read.
-    if !members.is_empty() || !with(Program::CalicoNode).is_empty() {
-        return members;
-    }
-    let count = if masters.len() % 2 == 0 { masters.len().saturating_sub(1) } else { masters.len() };
-    masters.into_iter().take(count.min(MOST_ETCD_MEMBERS)).collect()
-}
 
 /// In an inventory, `mesos` stands for net-modules. Agents run plain commands without it.
 pub(super) fn containerizers(host: &SiteHost, calico_only: bool) -> BTreeSet<&'static str> {
@@ -32,13 +16,13 @@ pub(super) fn containerizers(host: &SiteHost, calico_only: bool) -> BTreeSet<&'s
     [mesos.then_some("mesos"), docker.then_some("docker")].into_iter().flatten().collect()
 }
 
-pub(super) fn roles(host: &SiteHost, has_etcd: bool, calico_only: bool) -> Vec<&'static str> {
+pub(super) fn roles(host: &SiteHost, ensembles: &Ensembles<'_>, calico_only: bool) -> Vec<&'static str> {
     let containerizers = containerizers(host, calico_only);
     let is_docker_agent = containerizers.contains("docker");
     let role = |program: Program| match program {
-        Program::Etcd => has_etcd.then_some(program.role()),
+        Program::Etcd => ensembles.etcd_hosts.contains(&host.name).then_some(program.role()),
         _ if !host.runs(program) => None,
-        Program::ZooKeeper if calico_only => None,
+        Program::ZooKeeper if calico_only || !ensembles.external_zookeeper.is_empty() => None,
         Program::MesosMaster if calico_only => Some("site-mesos-master"),
         Program::Marathon if calico_only => Some("site-marathon"),
         Program::MesosAgent if calico_only => is_docker_agent.then_some("site-mesos-agent"),

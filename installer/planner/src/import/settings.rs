@@ -51,7 +51,20 @@ pub(super) fn of_site(found: &SiteHost, host: &ClusterHost, roles: &Catalogue) -
     let is_old = docker.zip("19.03".parse::<Version>().ok()).is_some_and(|(own, first)| *own < first);
     let wrapper =
         (is_old && host.has("site-mesos-agent")).then(|| Line::new("site_agent_docker_wrapper", false));
-    OF_SITE.into_iter().filter_map(line).chain(wrapper).collect()
+    let name = looked_up_name(found, host).map(|name| Line::new("host_reverse_name", quoted(name)));
+    OF_SITE.into_iter().filter_map(line).chain(wrapper).chain(name).collect()
+}
+
+/// The name that a site's agent has from a reverse lookup, unless the block in `/etc/hosts` gives the same.
+fn looked_up_name<'a>(found: &'a SiteHost, host: &ClusterHost) -> Option<&'a str> {
+    let agent = found.running.services.get(&Program::MesosAgent).filter(|_| !host.has("mesos-agent"))?;
+    let looks_up =
+        !agent.settings.contains_key("hostname") && agent.value("hostname_lookup") != Some("false");
+    let in_block = match &found.running.domain {
+        Some(domain) if !host.name.as_str().contains('.') => format!("{}.{domain}", host.name),
+        _ => host.name.to_string(),
+    };
+    agent.value("hostname").filter(|name| looks_up && *name != in_block)
 }
 
 fn temporary_work_dirs<'a>(
@@ -71,14 +84,7 @@ pub(super) fn warnings(found: &SiteHost, host: &ClusterHost, desired: &DesiredHo
     };
     let lost =
         Difference::all(desired, &found.running).into_iter().filter(|it| it.is_lost() || is_public_name(it));
-    let lost = lost.map(|Difference { program, setting, running, .. }| match running.unwrap_or_default() {
-        value if value.contains(redact::MARK) => {
-            format!(
-                "{program}'s `{setting}` has a credential, which you must supply: see docs/credentials.md"
-            )
-        }
-        value => format!("the inventory cannot express {program}'s `{setting}`, which is `{value:.200}`"),
-    });
+    let lost = lost.map(|difference| not_kept(&difference));
     let temporary = temporary_work_dirs(found, host).map(|(program, directory)| {
         format!("{program} keeps its work directory {directory}, where the system may delete its data")
     });
@@ -95,5 +101,23 @@ pub(super) fn warnings(found: &SiteHost, host: &ClusterHost, desired: &DesiredHo
     let user = marathon.and_then(|service| service.user.as_ref()).map(|user| {
         format!("Marathon runs as `{user}`, but the release's unit runs it as root; tasks keep their user")
     });
-    lost.chain(password).chain(user).chain(temporary).chain(other_units).collect()
+    let is_new_member = host.has(Program::Etcd.role()) && !found.runs(Program::Etcd);
+    let etcd = (is_new_member && !found.runs(Program::MesosMaster))
+        .then(|| "gets Calico's only etcd member, since each master runs another etcd".to_owned());
+    lost.chain(etcd).chain(password).chain(user).chain(temporary).chain(other_units).collect()
+}
+
+fn not_kept(difference: &Difference) -> String {
+    let Difference { program, setting, running, .. } = difference;
+    match running.as_deref().unwrap_or_default() {
+        value if value.contains(redact::MARK) => {
+            format!(
+                "{program}'s `{setting}` has a credential, which you must supply: see docs/credentials.md"
+            )
+        }
+        _ if difference.is_volatile() => {
+            format!("{program}'s `{setting}` is a temporary directory. {}", difference.steps_to_move())
+        }
+        value => format!("the inventory cannot express {program}'s `{setting}`, which is `{value:.200}`"),
+    }
 }

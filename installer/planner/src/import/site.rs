@@ -1,8 +1,11 @@
 //! The hosts of a running cluster, as they were read.
 
+use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
-use facts::running::{Program, Running, Service};
+use ipnet::Ipv4Net;
+
+use facts::running::{Peer, Program, Running, Service};
 use model::HostName;
 use model::diagnostic::Explanation;
 
@@ -12,6 +15,8 @@ pub struct Site {
     pub hosts: Vec<SiteHost>,
     /// Why each of the other hosts could not be read.
     pub unread: Vec<Explanation>,
+    /// The addresses that services refer to, and that belong to containers.
+    pub containers: Vec<HostName>,
 }
 
 #[derive(Debug, Clone)]
@@ -43,6 +48,20 @@ impl SiteHost {
         self.running.services.contains_key(&program)
     }
 
+    /// Whether the program runs in one of the site's containers.
+    pub(super) fn contains(&self, program: Program) -> bool {
+        self.running.containers.contains_key(&program)
+    }
+
+    /// Whether this is one of the host's names or addresses on the network.
+    pub(super) fn is_at(&self, place: &str) -> bool {
+        let short = |name: &'_ str| name.split('.').next().unwrap_or_default().to_owned();
+        match place.parse::<Ipv4Addr>() {
+            Ok(address) => !address.is_loopback() && self.running.addresses.contains(&address),
+            Err(_) => short(place) == short(self.name.as_str()),
+        }
+    }
+
     pub(super) fn value(&self, program: Program, setting: &str) -> Option<&str> {
         self.running.services.get(&program)?.value(setting)
     }
@@ -63,6 +82,35 @@ impl Site {
             }
         }
         Ok(())
+    }
+
+    /// Moves the peers that are containers or tasks to [`Site::containers`]. On the operator's machine, their addresses
+    /// may lead to any other host.
+    pub fn omit_containers(&mut self, peers: &mut Vec<Peer>) {
+        let mut networks = BTreeSet::new();
+        for running in self.hosts.iter().map(|host| &host.running) {
+            networks.extend(running.container_networks.iter().map(Ipv4Net::trunc));
+        }
+        let is_container = |address: Ipv4Addr| {
+            let mut around = (0..=32).filter_map(|length| Ipv4Net::new(address, length).ok());
+            around.any(|network| networks.contains(&network.trunc()))
+        };
+        let omitted = peers.extract_if(.., |peer| peer.address.as_str().parse().is_ok_and(is_container));
+        self.containers.extend(omitted.map(|peer| peer.address));
+    }
+
+    /// The host that a name or an address stands for on the host `from`.
+    pub(super) fn locate<'a>(&'a self, from: &'a SiteHost, place: &str) -> Option<&'a SiteHost> {
+        let is_loopback = place == "localhost" || place.parse().is_ok_and(|it: Ipv4Addr| it.is_loopback());
+        if is_loopback || from.is_at(place) {
+            Some(from)
+        } else {
+            self.hosts.iter().find(|host| host.is_at(place))
+        }
+    }
+
+    pub(super) fn runs(&self, program: Program) -> bool {
+        self.services(program).next().is_some()
     }
 
     pub(super) fn services(&self, program: Program) -> impl Iterator<Item = &Service> {

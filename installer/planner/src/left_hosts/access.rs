@@ -10,11 +10,13 @@ use crate::plan::{Action, Step};
 use config::desired::firewall::{ADDRESSES_FILE, Addresses, RULES_FILE, client_networks};
 use config::resolve::{Cluster, ClusterHost, FilteredPort};
 use config::tls::Revocation;
+use facts::running::Program;
 use model::HostName;
 
 const ETCD_CA: &str = "/etc/etcd/tls/ca.pem";
 const ETCD_REVOCATIONS: &str = "/etc/etcd/revoked.pem";
 const AUTHENTICATE_AGENTS: &str = "/etc/mesos-master/authenticate_slaves";
+const CREDENTIALS: &str = "/etc/mesos/credentials";
 
 /// How a host would be cut off.
 #[derive(Debug)]
@@ -28,8 +30,8 @@ pub(super) struct Loss {
 pub(super) struct AccessChanges<'a> {
     members: Vec<&'a Subject<'a>>,
     firewalls: Vec<FirewallChange<'a>>,
-    /// A master that begins to require credentials from agents.
-    authenticating: Option<&'a HostName>,
+    /// A master that begins to require credentials from agents, or changes theirs.
+    authenticating: Option<&'a Subject<'a>>,
 }
 
 struct FirewallChange<'a> {
@@ -60,12 +62,8 @@ impl<'a> AccessChanges<'a> {
             }
         }
         let members = input.hosts.iter().filter(|subject| subject.host.has(ETCD)).collect();
-        let authenticating = input.hosts.iter().find(|subject| {
-            let is_required = |flag: Option<&str>| flag.is_some_and(|flag| flag.trim() == "true");
-            is_required(planned_text(subject, AUTHENTICATE_AGENTS))
-                && !is_required(current_text(subject, AUTHENTICATE_AGENTS))
-        });
-        Self { members, firewalls, authenticating: authenticating.map(|subject| &subject.host.name) }
+        let authenticating = input.hosts.iter().find(|subject| changes_authentication(subject));
+        Self { members, firewalls, authenticating }
     }
 
     /// Whether a running etcd member gets new rules, which may reject clients that only their connections reveal.
@@ -120,19 +118,30 @@ impl<'a> AccessChanges<'a> {
         dropped.into_values().collect()
     }
 
-    /// The inventory's nodes outside the run, if they would keep a protocol that etcd stops serving.
-    pub(super) fn nodes_missing_tls_switch(&self, input: &Input<'_>) -> Vec<LeftHost> {
-        if self.members.iter().all(|member| tls_switch(input.cluster, member).is_none()) {
-            return Vec::new();
-        }
-        let absent = input.cluster.with_role(NODE).filter(|host| input.subject(&host.name).is_none());
-        let host = |host: &ClusterHost| LeftHost {
-            name: host.name.to_string(),
-            address: Some(host.address),
-            misses_tls_switch: true,
-            ..LeftHost::default()
+    /// The inventory's hosts outside the run that would keep a protocol that etcd stops serving, or a credential that
+    /// the masters stop accepting.
+    pub(super) fn hosts_missing_switch(&self, input: &Input<'_>) -> Vec<LeftHost> {
+        let cluster = input.cluster;
+        let switches_tls = self.members.iter().any(|member| tls_switch(cluster, member).is_some());
+        // A new master has no agents yet.
+        let switches_credentials = self.authenticating.is_some_and(|master| {
+            let mut installed = master.facts.receipt.iter().flat_map(|receipt| &receipt.roles);
+            installed.any(|role| role.as_str() == MASTER)
+                || running_services(cluster, master).contains(&MASTER)
+        });
+        let left = |host: &ClusterHost| {
+            let is_agent = switches_credentials && host.runs(AGENT);
+            ((is_agent || switches_tls && host.has(NODE)) && input.subject(&host.name).is_none()).then(|| {
+                LeftHost {
+                    name: host.name.to_string(),
+                    address: Some(host.address),
+                    is_agent,
+                    misses_switch: true,
+                    ..LeftHost::default()
+                }
+            })
         };
-        absent.map(host).collect()
+        cluster.hosts.iter().filter_map(left).collect()
     }
 
     pub(super) fn loss(&self, cluster: &Cluster, host: &LeftHost) -> Option<Loss> {
@@ -141,7 +150,7 @@ impl<'a> AccessChanges<'a> {
             Some(Loss { on: member.host.name.clone(), cause })
         });
         let of_master = self.authenticating.filter(|_| host.is_agent).map(|master| Loss {
-            on: master.clone(),
+            on: master.host.name.clone(),
             cause: "the masters would require a credential that this run does not give it".to_owned(),
         });
         of_etcd.or_else(|| self.firewalls.iter().find_map(|firewall| firewall.loss(host))).or(of_master)
@@ -217,6 +226,22 @@ fn running_services(cluster: &Cluster, subject: &Subject<'_>) -> Vec<&'static st
     ["zookeeper", ETCD, MASTER, NODE].into_iter().filter(|role| host.has(role)).filter(runs).collect()
 }
 
+/// Whether a master's plan makes it reject agents that keep their present credential, or have none.
+fn changes_authentication(master: &Subject<'_>) -> bool {
+    let is_required = |flag: Option<&str>| flag.is_some_and(|flag| flag.trim() == "true");
+    let agents_secret = |file: Option<&str>| {
+        let file = facts::json(file?)?;
+        Some(file["credentials"].as_array()?.iter().find(|it| it["principal"] == "agent")?["secret"].clone())
+    };
+    let [now, planned] =
+        [current_text(master, CREDENTIALS), planned_text(master, CREDENTIALS)].map(agents_secret);
+    let of_site =
+        master.facts.running.services.get(&Program::MesosMaster).and_then(|it| it.value("credentials"));
+    now != planned && (now.is_some() || of_site.is_some())
+        || is_required(planned_text(master, AUTHENTICATE_AGENTS))
+            && !is_required(current_text(master, AUTHENTICATE_AGENTS))
+}
+
 /// How the plan of a running etcd member changes its protocol.
 fn tls_switch(cluster: &Cluster, member: &Subject<'_>) -> Option<&'static str> {
     let has_tls = at(&member.facts.files, ETCD_CA).is_some();
@@ -231,7 +256,7 @@ fn tls_switch(cluster: &Cluster, member: &Subject<'_>) -> Option<&'static str> {
 /// How the plan of an etcd member locks out the host.
 fn etcd_loss(cluster: &Cluster, member: &Subject<'_>, host: &LeftHost) -> Option<&'static str> {
     if host.address_has(cluster, NODE) {
-        return tls_switch(cluster, member).filter(|_| host.misses_tls_switch);
+        return tls_switch(cluster, member).filter(|_| host.misses_switch);
     }
     // The certificate counts for a mere agent too, since etcd may have failed to list its node.
     let name = host.name.as_str();

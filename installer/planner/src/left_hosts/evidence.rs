@@ -141,7 +141,7 @@ impl<'a> Evidence<'a> {
 
     /// The ports on which the host may run an agent that the run does not manage.
     fn agent_ports(&self, host: &LeftHost) -> BTreeSet<u16> {
-        if host.address_has(self.input.cluster, AGENT) && !host.misses_tls_switch {
+        if host.address_has(self.input.cluster, AGENT) && !host.misses_switch {
             return BTreeSet::new();
         }
         let mut ports = self.input.cluster.agent_ports();

@@ -42,8 +42,8 @@ struct LeftHost {
     address: Option<IpAddr>,
     is_agent: bool,
     is_node: bool,
-    /// Whether it is a node of the inventory that is not in a run that turns etcd's TLS on or off.
-    misses_tls_switch: bool,
+    /// Whether it is a host of the inventory that is not in a run that changes etcd's TLS or the agents' credential.
+    misses_switch: bool,
     /// What its Calico records hold, if an inventory has listed the host and this run can delete them.
     holds: Option<Vec<String>>,
 }
@@ -99,7 +99,7 @@ impl LeftHosts {
     pub fn find(input: &Input<'_>, answers: &Answers) -> Self {
         let changes = AccessChanges::of(input);
         let mut dropped = changes.dropped_hosts(input);
-        dropped.extend(changes.nodes_missing_tls_switch(input));
+        dropped.extend(changes.hosts_missing_switch(input));
         let needs_clients = changes.filters_etcd_anew();
         if needs_clients {
             dropped.extend(changes.dropped_clients(input, Evidence::new(input, answers).etcd_clients()));

@@ -33,7 +33,7 @@ pub(super) fn left_hosts(input: &Input<'_>, others: Vec<LeftHost>) -> Vec<LeftHo
             Some(known) => {
                 known.is_agent |= host.is_agent;
                 known.is_node |= host.is_node;
-                known.misses_tls_switch |= host.misses_tls_switch;
+                known.misses_switch |= host.misses_switch;
             }
             None => hosts.push(LeftHost { holds: None, ..host }),
         }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::tasks::{changed, is_drained, restarts};
-use super::{Action, HostPlan, stops};
+use super::{Action, HostPlan, ReturningAgent, stops};
 use config::desired::{DesiredHost, ManagedUnit};
 use config::inventory::Drain;
 use config::resolve::Cluster;
@@ -40,9 +40,12 @@ impl Interruption {
         // A drain for Docker's sake does nothing on an agent without containers.
         let drains = is_drained(steps) && (!containers.is_empty() || cluster.rollout.drain == Drain::Always);
         let stays = steps.iter().any(|step| matches!(&step.action, Action::Drain(drain) if drain.in_place));
-        let kills_all = goes_down || loses_state || drains && !stays;
+        let kills_all = match ReturningAgent::of(plan, desired, facts) {
+            Some(returning) => !returning.keeps_id,
+            None => goes_down || loses_state || drains && !stays,
+        };
         // A drain stops the agent briefly if it must spread an application.
-        let restarts_agent = restarts_agent || drains;
+        let restarts_agent = restarts_agent || goes_down || drains;
         (kills_all || restarts_agent || !containers.is_empty()).then_some(Self {
             kills_all,
             restarts_agent,

@@ -57,6 +57,7 @@ pub use peers::with_peers;
 pub use preview::preview;
 pub use reset::{found_data, reset};
 pub use revocation::{with_revocation, writes_revocation_list};
+pub use site_units::ReturningAgent;
 pub use step::{HostPlan, Step};
 pub use tasks::{changes_agent, threat, with_drain, with_reset_drain};
 pub use units::unhealthy;

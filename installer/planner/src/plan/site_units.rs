@@ -3,7 +3,7 @@
 use super::files::removal;
 use super::identity::PINNED_RESOURCES;
 use super::units::{is_unit_file, reads};
-use super::{Action, AwaitHealthy, Disable, Enable, Payload, Restart, Start, Step, tasks};
+use super::{Action, AwaitHealthy, Disable, Enable, HostPlan, Payload, Restart, Start, Step, tasks};
 use config::desired::{DesiredHost, HealthCheck, ManagedUnit, Probe};
 use config::receipt::Receipt;
 use facts::{Facts, UnitFacts};
@@ -14,6 +14,23 @@ use model::HostPath;
 pub(super) fn can_return(unit: &ManagedUnit, receipt: &Receipt) -> bool {
     let has_package = unit.packages.first().is_none_or(|name| receipt.found.get(name) == Some(&true));
     !unit.quorum && (has_package || is_replaced(unit, receipt))
+}
+
+/// An agent that a reset returns to the site.
+#[derive(Debug, Clone, Copy)]
+pub struct ReturningAgent {
+    /// Whether it keeps its ID, and so its checkpointed tasks outside Docker.
+    pub keeps_id: bool,
+}
+
+impl ReturningAgent {
+    /// Returns `None` unless `plan` resets a host whose agent ran before the tool's first run.
+    pub fn of(plan: &HostPlan, desired: &DesiredHost, facts: &Facts) -> Option<Self> {
+        let (agent, receipt) = (desired.unit_with_tasks()?, facts.receipt.as_ref()?);
+        let is_reset = plan.steps.iter().any(|step| matches!(step.action, Action::Forget(_)));
+        (is_reset && receipt.found_units.contains(&agent.name) && can_return(agent, receipt))
+            .then(|| Self { keeps_id: !receipt.renewed_units.contains(&agent.name) })
+    }
 }
 
 /// Whether a unit of the site stays up while its files are restored. If the unit file itself changes, the service must

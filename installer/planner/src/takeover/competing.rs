@@ -30,11 +30,15 @@ pub(crate) struct Competitor<'a> {
 }
 
 /// The files whose content the facts need, in addition to the managed ones. Empty unless a program is taken over.
+/// Once the drop-ins have been read, their environment files are listed too.
 pub fn site_files(desired: &DesiredHost, facts: &Facts) -> Vec<HostPath> {
     let mut paths = Vec::new();
     for (program, unit) in taken_over(desired, facts) {
         paths.push(format!("/usr/lib/systemd/system/{}", unit.name));
         paths.extend((program == Program::Marathon).then(|| MARATHON_SETTINGS.to_owned()));
+        for file in (Site { desired, facts, program, unit, lost: Vec::new() }).lasting_drop_ins() {
+            paths.extend(file.environment_files().map(str::to_owned));
+        }
     }
     if paths.is_empty() {
         return Vec::new();
@@ -129,6 +133,16 @@ impl<'a> Site<'a> {
         drop_ins.map(|(_, text)| Directives::parse(text)).filter(|file| !file.has("ExecStart"))
     }
 
+    /// The names of the variables that a drop-in sets, directly or through a file that the run leaves alone.
+    fn variables(&self, drop_in: &Directives) -> Vec<String> {
+        let is_loaded = |path: &HostPath| drop_in.environment_files().any(|loaded| loaded == path.as_str());
+        let files =
+            self.files().filter(|(path, _)| is_loaded(path) && !self.desired.files.contains_key(*path));
+        let loaded =
+            files.flat_map(|(_, text)| assignments(String::from_utf8_lossy(text).lines()).into_keys());
+        drop_in.variables().chain(loaded).collect()
+    }
+
     /// The units and drop-ins that have their own command line.
     fn unit_files(&self) -> Vec<Competitor<'a>> {
         let defines = |path: &HostPath| self.is_unit(path) || self.is_drop_in(path);
@@ -147,7 +161,7 @@ impl<'a> Site<'a> {
         let (competing, additive): (Vec<_>, Vec<_>) = files
             .map(|(path, text)| (path, Directives::parse(text)))
             .partition(|(_, file)| file.has("ExecStart"));
-        let added = self.settings_of(additive.iter().flat_map(|(_, file)| file.variables()));
+        let added = self.settings_of(additive.iter().flat_map(|(_, file)| self.variables(file)));
         let competitor = |(path, file): (&'a HostPath, Directives)| {
             let has_environment = !stays(path) && (file.has("Environment") || file.has("EnvironmentFile"));
             let is_of_file = |setting: &str| has_environment || writes_unit || !setting.starts_with('$');
@@ -188,7 +202,8 @@ pub(crate) fn added_settings(desired: &DesiredHost, facts: &Facts) -> BTreeSet<(
     for (program, unit) in taken_over(desired, facts) {
         let site = Site { desired, facts, program, unit, lost: Vec::new() };
         for file in site.lasting_drop_ins() {
-            added.extend(site.settings_of(file.variables()).into_iter().map(|setting| (program, setting)));
+            let settings = site.settings_of(site.variables(&file).into_iter());
+            added.extend(settings.into_iter().map(|setting| (program, setting)));
         }
     }
     added

@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::planned::{DOCKER_WRAPPER, flag_directory, planned};
+use super::planned::{DOCKER_WRAPPER, flag_directory, has_secrets, planned};
 use super::values::{NETWORK_ISOLATOR, are_equal, default, items, matches, port, znode};
 use config::desired::DesiredHost;
+use config::resolve::is_volatile;
 use facts::Facts;
 use facts::running::{Program, Running, Service};
 
@@ -27,6 +28,26 @@ impl Difference {
     /// Whether the inventory drops a choice that the site has made.
     pub fn is_lost(&self) -> bool {
         self.is_given && !self.is_derived
+    }
+
+    /// Whether an ensemble's data is in a directory that the system cleans, which no inventory may keep.
+    pub(crate) fn is_volatile(&self) -> bool {
+        ["dataDir", "dataLogDir", "ETCD_DATA_DIR", "ETCD_WAL_DIR"].contains(&self.setting.as_str())
+            && self.running.as_deref().is_some_and(is_volatile)
+    }
+
+    /// The steps that move a volatile directory, before the takeover.
+    pub(crate) fn steps_to_move(&self) -> String {
+        let Self { program, setting, running, planned, .. } = self;
+        let (unit, from) = (program.unit(), running.as_deref().unwrap_or_default());
+        let from = shlex::try_quote(from).unwrap_or_default();
+        let to = planned.clone().unwrap_or_else(|| format!("/var/lib/{program}-log"));
+        // Marathon 1.1 steps down when it loses its connection, and may not lead again.
+        let more = if *program == Program::ZooKeeper { "restart Marathon, and " } else { "" };
+        format!(
+            "On one host at a time, run `systemctl stop {unit}` and `mv -T {from:.200} {to}`, set \
+             `{setting}={to}` in the service's own configuration, and run `systemctl start {unit}`. Then {more}import again."
+        )
     }
 
     /// Whether the setting is a ZooKeeper URL whose path changes.
@@ -89,6 +110,7 @@ fn of_program(program: Program, service: &Service, desired: &DesiredHost) -> Vec
             planned: planned.map(str::to_owned),
             is_given: service.settings.contains_key(setting),
             is_derived: is_derived(
+                desired,
                 program,
                 setting,
                 running.unwrap_or_default(),
@@ -99,9 +121,15 @@ fn of_program(program: Program, service: &Service, desired: &DesiredHost) -> Vec
     settings.into_iter().filter_map(difference).collect()
 }
 
-fn is_derived(program: Program, setting: &str, running: &str, planned: &str) -> bool {
+fn is_derived(desired: &DesiredHost, program: Program, setting: &str, running: &str, planned: &str) -> bool {
     match setting {
-        "zk" | "master" => znode(running) == znode(planned) && !running.contains('@'),
+        "zk" | "master" => {
+            znode(running) == znode(planned) && (!running.contains('@') || has_secrets(desired))
+        }
+        "credential"
+        | "credentials"
+        | "mesos_authentication_principal"
+        | "mesos_authentication_secret_file" => has_secrets(desired),
         "containerizers" | "$NO_PROXY" | "$no_proxy" => items(running, ',').is_subset(&items(planned, ',')),
         "$HOSTNAME" | "myid" => running.is_empty(),
         "isolation" => items(&format!("{running},{NETWORK_ISOLATOR}"), ',') == items(planned, ','),

@@ -34,6 +34,10 @@ impl Directives {
         words.filter_map(|word| Some(word.split_once('=')?.0.to_owned()))
     }
 
+    pub(super) fn environment_files(&self) -> impl Iterator<Item = &str> {
+        self.values("EnvironmentFile").map(|path| path.trim_start_matches('-'))
+    }
+
     /// The other directives that `ours` does not have. Arguments and credentials are omitted, as they may be secret.
     pub(super) fn missing_from(&self, ours: &Self) -> Vec<String> {
         let is_ours = |name: &str, value: &str| {

@@ -25,7 +25,8 @@ pub(crate) struct Line {
 impl Line {
     /// The line that keeps the running value; `None` if the inventory cannot express it.
     pub(crate) fn keeping(difference: &Difference, host: &ClusterHost, roles: &Catalogue) -> Option<Self> {
-        let value = difference.running.as_deref().filter(|_| !difference.is_derived)?;
+        let value =
+            difference.running.as_deref().filter(|_| !difference.is_derived && !difference.is_volatile())?;
         Self::of_setting(difference.program, &difference.setting, value, host, roles)
     }
 
@@ -110,6 +111,10 @@ fn line(program: Program, setting: &str, value: &str, host: &ClusterHost, roles:
         (Program::MesosMaster | Program::MesosAgent, "ip") => Some(Line::new("listen", quoted(value))),
         (Program::MesosAgent, "hostname") => set("mesos_agent_hostname", &name_pattern(value, host)),
         (Program::MesosAgent, "containerizers") => Some(Line::list(setting, items(value, ','))),
+        // An empty list would leave a stray comma in the flag.
+        (Program::MesosAgent, "isolation") if value == NETWORK_ISOLATOR => {
+            set("mesos_agent_isolation", value)
+        }
         (Program::MesosAgent, "isolation") => {
             set("mesos_agent_isolation", &value.replace(NETWORK_ISOLATOR, ""))
         }

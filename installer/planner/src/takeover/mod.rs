@@ -5,6 +5,7 @@ mod difference;
 mod directives;
 mod lines;
 mod planned;
+mod protections;
 mod values;
 
 pub use competing::site_files;
@@ -13,4 +14,6 @@ pub(crate) use competing::{
 };
 pub use difference::{Difference, differences, keeps};
 pub(crate) use lines::{Line, pool_lines, quoted};
-pub(crate) use values::NETWORK_ISOLATOR;
+pub(crate) use planned::has_secrets;
+pub(crate) use protections::dropped_protections;
+pub(crate) use values::{NETWORK_ISOLATOR, znode};

@@ -6,6 +6,14 @@ use facts::running::{Program, Settings, assignments, settings};
 /// The wrapper that the agent calls in place of Docker's client.
 pub(super) const DOCKER_WRAPPER: &str = "/usr/local/libexec/calico-mesos-install/mesos-docker";
 
+/// The files with which `[access] secrets` gives a master, an agent and Marathon their credentials.
+const OF_SECRETS: [&str; 3] =
+    ["/etc/mesos/zk-masters", "/etc/mesos/agent-credential", "/etc/marathon/mesos-secret"];
+
+pub(crate) fn has_secrets(desired: &DesiredHost) -> bool {
+    OF_SECRETS.iter().any(|path| !text(desired, path).is_empty())
+}
+
 pub(super) fn flag_directory(program: Program) -> Option<&'static str> {
     match program {
         Program::MesosMaster => Some("/etc/mesos-master/"),
@@ -62,7 +70,8 @@ fn flag_files(program: Program, desired: &DesiredHost) -> Vec<String> {
 fn mesos(desired: &DesiredHost, mut flags: Vec<String>, defaults: &str, zk: &str) -> (Vec<String>, Settings) {
     let mut all = variables(desired, "/etc/default/mesos");
     all.extend(variables(desired, defaults));
-    flags.push(format!("--{zk}={}", text(desired, "/etc/mesos/zk")));
+    let url = all.get("ZK").and_then(|url| url.strip_prefix("file://")).unwrap_or("/etc/mesos/zk");
+    flags.push(format!("--{zk}={}", text(desired, url)));
     for (variable, flag) in [("LOGS", "log_dir"), ("PORT", "port")] {
         flags.extend(all.get(variable).map(|value| format!("--{flag}={value}")));
     }

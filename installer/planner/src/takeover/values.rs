@@ -50,11 +50,11 @@ pub(super) fn are_equal(setting: &str, one: &str, other: &str) -> bool {
 }
 
 pub(super) fn items(list: &str, separator: char) -> BTreeSet<&str> {
-    list.split(separator).map(str::trim).collect()
+    list.split(separator).map(str::trim).filter(|item| !item.is_empty()).collect()
 }
 
 /// The path of a URL `zk://SERVERS/PATH`.
-pub(super) fn znode(url: &str) -> Option<&str> {
+pub(crate) fn znode(url: &str) -> Option<&str> {
     let rest = url.strip_prefix("zk://")?;
     Some(&rest[rest.find('/')?..])
 }

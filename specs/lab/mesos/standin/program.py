@@ -69,7 +69,7 @@ class Identity:
     def __init__(self, flags, name, port):
         self.ip = flags["ip"] or socket.gethostbyname(socket.gethostname())
         self.address = (self.ip, int(flags["port"] or port))
-        self.hostname = flags["hostname"] or socket.gethostname()
+        self.hostname = flags["hostname"] or (socket.getnameinfo(self.address, 0)[0] if flags["hostname_lookup"] in ("true", "1") else self.ip)
         # The address format of Mesos' processes.
         self.pid = f"{name}@{self.ip}:{self.address[1]}"
         logging.info("This is %s", self.pid)

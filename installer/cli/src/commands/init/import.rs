@@ -65,7 +65,7 @@ pub(super) fn run(
         ..Target::default()
     };
     let run = journals::new_name();
-    let site = discover(&master.name, Rollout::default().forks as usize, |wave: &Wave| {
+    let site = discover(&master.name, Rollout::default().forks as usize, calico_only, |wave: &Wave| {
         let targets = wave.iter().map(|(name, address)| (name.clone(), target(address))).collect();
         let connector = SshConnector::new(SshOptions { targets, ..ssh.clone() }).map_err(Failure::usage)?;
         Ok::<_, Failure>(RemoteHosts::new(connector, run.as_str(), Cancel::default()))

@@ -90,3 +90,48 @@ fn dockers_forward_policy_is_an_obstacle_only_without_the_roles_rules() {
         assert_eq!(place.says(&fact(host, "calico_forwarding")) == "open", is_open, "{is_active} {rules}");
     }
 }
+
+#[test]
+fn the_block_in_etc_hosts_must_not_rename_the_agent() {
+    let place = Place::new();
+    let renamed = |flags: &str, vars: &str, state: &str| {
+        let inventory = include_str!("../sent_scripts/site.toml")
+            .replace("vars.mesos_agent_hostname = \"{address}\"", vars);
+        let hosts = testkit::fixtures::rendered(&inventory, &Data::built_in()).unwrap();
+        let agent = Daemon::start(&place, "mesos-slave", flags);
+        place.main_process(agent.0.id());
+        let respond = format!("http_get() {{ echo '{state}'; }}; state=$(http_get");
+        place.says(&fact(&hosts[1], "host_renamed_agent").replace("state=$(http_get", &respond))
+    };
+    let looked_up = r#"{"hostname": "ip-4.cloud", "flags": {"hostname_lookup": "true"}}"#;
+    assert_eq!(renamed("--master=m", "vars = {}", looked_up), "ip-4.cloud");
+    assert_eq!(renamed("--master=m", "vars.host_reverse_name = 'ip-4.cloud'", looked_up), "none");
+    assert_eq!(renamed("--master=m", "vars.host_domain = 'cloud'", &looked_up.replace("ip-4", "a1")), "none");
+    assert_eq!(renamed("--master=m", "vars = {}", &looked_up.replace("true", "false")), "none");
+    assert_eq!(renamed("--hostname=ip-4.cloud", "vars = {}", looked_up), "none");
+}
+
+#[test]
+fn the_last_drop_in_with_a_command_line_must_have_the_cluster_store() {
+    let place = Place::new();
+    let script = fact(&hosts()[1], "docker_override")
+        .replace(" /{etc,", " /var/lib/{etc,")
+        .replace("-e /etc/", "-e /var/lib/etc/");
+    let after = |directory: &str, name: &str, text: &str| {
+        let directory = format!("{directory}/systemd/system/docker.service.d");
+        place.make(&directory);
+        fs_err::write(place.path(&directory).join(name), text).unwrap();
+        place.says(&script).rsplit('/').next().unwrap().to_owned()
+    };
+    let plain = "[Service]\nExecStart=\nExecStart=/usr/bin/dockerd";
+    assert_eq!(after("etc", "10-site.conf", plain), "", "the role is not installed yet");
+    assert_eq!(after("etc", "calico-mesos.conf", plain), "none");
+    assert_eq!(after("etc", "proxy.conf", "#ExecStart=\nExecStartPre=/bin/true\n"), "none");
+    assert_eq!(after("usr/lib", "proxy.conf", plain), "none", "the file in /etc hides it");
+    assert_eq!(after("usr/lib", "docker.conf", plain), "docker.conf");
+    assert_eq!(after("etc", "override.conf", &format!("{plain} \\\n --cluster-store=etcd://m1")), "none");
+    assert_eq!(
+        after("etc", "override.conf", &format!("# --cluster-store=etcd://m1\n{plain}")),
+        "override.conf"
+    );
+}

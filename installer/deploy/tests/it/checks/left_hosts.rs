@@ -58,3 +58,40 @@ fn a_live_node_keeps_its_access_to_etcd_unless_the_check_is_skipped() {
     let retiring = without_a2(TLS).replace(r#"["agent"] },"#, &format!("['agent'] }}, {host}"));
     assert_eq!(decide(operator.run_of(0, retiring).after(&secured), "m1 a1", false), both);
 }
+
+/// The refusals of a run without a2, whose agent is alive or not.
+fn without_an_agent(bench: &Bench, is_alive: bool) -> Vec<String> {
+    let plans = bench.plans();
+    let mut input = bench.input(&plans);
+    input.hosts.retain(|subject| subject.host.name.as_str() != "a2");
+    let hosts = LeftHosts::find(&input, &Answers::new());
+    let answer = if is_alive { Answer::Bytes(Vec::new()) } else { Answer::Nothing };
+    let answers = hosts.questions(&input, &Answers::new()).into_iter().map(|(host, questions)| {
+        (host, questions.into_iter().map(|question| (question, answer.clone())).collect())
+    });
+    hosts.decide(&input, &answers.collect(), false).findings.into_iter().map(|it| it.seen).collect()
+}
+
+#[test]
+fn the_masters_do_not_lock_out_a_live_agent_outside_the_run() {
+    let refusal = "a2 still runs (its agent responds on port 5051), but the masters would require a credential that \
+         this run does not give it";
+    let operator = Operator::new();
+    let run = |vars: &str| operator.run_of(0, format!("{INVENTORY}access.secrets = 'secrets.toml'\n{vars}"));
+    let accepting = || run("vars.mesos_authentication = 'accepted'");
+    let (plain, accepted) = (operator.run_of(0, INVENTORY.to_owned()), accepting().saved());
+    let required = run("");
+    assert_eq!(without_an_agent(&required, true), [""; 0], "the masters are new");
+    assert_eq!(without_an_agent(&accepting().after(&plain), true), [""; 0]);
+    assert_eq!(without_an_agent(&run("").after(&accepted), true), [refusal]);
+
+    let replace = |name: &str| {
+        operator
+            .write_secrets(|text| text.split_inclusive('\n').filter(|it| !it.starts_with(name)).collect());
+        run("").saved().after(&required)
+    };
+    assert_eq!(without_an_agent(&replace("mesos_framework_secret"), true), [""; 0]);
+    let replaced = replace("mesos_agent_secret");
+    assert_eq!(without_an_agent(&replaced, true), [refusal]);
+    assert_eq!(without_an_agent(&replaced, false), [""; 0]);
+}

@@ -104,7 +104,9 @@ fn installing_an_agent_again_threatens_no_volume_in_its_work_directory() {
 fn a_reset_lists_the_volumes_of_an_agent_and_keeps_what_is_on_other_mounts() {
     let reset = |purge: bool, mount: Option<(&str, MountState)>| {
         let (bench, desired) = crate::bench::Bench::installed(super::INVENTORY);
-        bench.hosts.host("m1").receipt.as_mut().unwrap().found_units.clear();
+        for host in ["m1", "a1"] {
+            bench.hosts.host(host).receipt.as_mut().unwrap().found_units.clear();
+        }
         let Question::Script(script) = reset::question() else { panic!("it is no script") };
         let mut agent = bench.hosts.host("a1");
         agent.lines.insert(script, "/var/lib/mesos/volumes/roles/db/shop#data#1".to_owned());

@@ -1,7 +1,11 @@
 //! Versions, packages and modules.
 
-use super::{Bench, INVENTORY, installed};
+use std::sync::Arc;
+
+use super::{Bench, INVENTORY, installed, listener};
+use facts::running::{Program, Service};
 use model::Digest;
+use planner::checks::Command;
 
 #[test]
 fn paths_that_root_cannot_change_exclude_a_host_whose_plan_changes_them() {
@@ -152,4 +156,66 @@ fn a_requirement_whose_fact_is_unknown_does_not_pass() {
     (bench.facts("m1").units, bench.facts("m1").answers) = (healthy.units, healthy.answers);
     let findings = bench.findings();
     assert!(findings.lines().any(|line| line.contains(unknown) && !line.starts_with("warn")), "{findings}");
+}
+
+#[test]
+fn an_upgrade_of_etcd_skips_no_minor_version() {
+    let found = |package: Option<&str>, running: Option<&str>, member: &str| {
+        let mut bench = Bench::new();
+        let mut built = bench.set.manifest.packages.iter_mut().map(|package| &mut package.nevra);
+        built.find(|nevra| nevra.name.as_str() == "etcd").unwrap().version = "3.4.34".to_owned();
+        bench.fact("m1", "etcd_member", member);
+        let facts = bench.facts("m1");
+        if let Some(version) = package {
+            facts.packages.insert("etcd".parse().unwrap(), installed(&format!("etcd-{version}-1.x86_64")));
+        }
+        let etcd = running.map(|version| Service { version: version.parse().ok(), ..Service::default() });
+        Arc::make_mut(&mut facts.running).services.extend(etcd.map(|etcd| (Program::Etcd, etcd)));
+        bench.of_check("etcd-upgrade", "m1")
+    };
+    let refusal = |from| {
+        format!(
+            "fail etcd-upgrade m1: the run would upgrade etcd {from} to 3.4.34, which supports upgrades only from 3.3"
+        )
+    };
+    assert_eq!(found(Some("2.3.7"), None, "member"), refusal("2.3.7"));
+    assert_eq!(found(Some("3.2.32"), Some("3.2.32"), "member"), refusal("3.2.32"));
+    assert_eq!(found(None, Some("2.0.13"), "member"), refusal("2.0.13"));
+    assert_eq!(found(Some("3.3.11"), Some("3.3.11"), "member"), "");
+    assert_eq!(found(Some("2.3.7"), None, "empty"), "");
+}
+
+#[test]
+fn a_package_is_not_installed_beside_one_for_another_architecture() {
+    let found = |latest: &str, other: Option<&str>| {
+        let mut bench = Bench::new();
+        let package = |arch| installed(&format!("net-modules-0.1-1.{arch}"));
+        bench.facts("a1").packages.insert("net-modules".parse().unwrap(), package(latest));
+        bench.facts("a1").other_architectures.extend(other.map(|arch| package(arch).nevra));
+        bench.of_check("architecture", "a1")
+    };
+    let refusal = "fail architecture a1: net-modules-0.1-1.i386 would stay installed beside net-modules-0.28.2-1.x86_64";
+    assert_eq!([found("i386", None), found("x86_64", Some("i386"))], [refusal; 2]);
+    assert_eq!([found("noarch", None), found("x86_64", None)], [""; 2]);
+}
+
+#[test]
+fn the_help_for_a_port_in_a_container_does_not_stop_docker() {
+    for unit in ["docker.service", "docker-1.scope"] {
+        let mut bench = Bench::new();
+        bench.facts("m1").environment.listeners.push(listener(2181, Some(unit)));
+        let found = bench.findings();
+        assert!(found.contains("`[external.zookeeper]`") && !found.contains("disable"), "{found}");
+    }
+}
+
+#[test]
+fn every_run_warns_of_a_drop_in_without_the_cluster_store() {
+    let mut bench = Bench::new();
+    bench.fact("a1", "docker_override", "/etc/override.conf");
+    for command in [Command::Apply, Command::Rollback, Command::Reboot, Command::Status, Command::Verify] {
+        let warnings =
+            bench.problems(command).into_iter().filter(|it| it.seen.starts_with("/etc/override.conf "));
+        assert_eq!(warnings.count(), 1, "{command:?}");
+    }
 }

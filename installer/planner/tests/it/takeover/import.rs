@@ -9,7 +9,7 @@ use planner::import::{Options, SiteHost, import};
 
 #[test]
 fn a_master_leads_to_all_hosts_by_their_names() {
-    let peers = read(MASTER).other_hosts();
+    let peers = read(MASTER).other_hosts(false);
     let named = BTreeSet::from_iter(
         peers.iter().filter_map(|it| Some((it.name.as_ref()?.as_str(), it.address.as_str()))),
     );
@@ -23,7 +23,11 @@ fn the_inventory_keeps_what_runs() {
 
 #[test]
 fn calico_only_adds_etcd_and_leaves_mesos_to_the_site() {
-    let without_calico = [("/usr/bin/etcd", "/usr/bin/other"), ("Running", "Stopped")];
+    let without_calico = [
+        ("/usr/bin/etcd", "/usr/bin/other"),
+        ("Running", "Stopped"),
+        (r"--cluster-store=etcd://10.0.0.1:2379\u0000", ""),
+    ];
     insta::assert_snapshot!(imported(&site(&without_calico), true).text);
 }
 
@@ -210,4 +214,38 @@ fn an_agent_that_gets_calico_is_exempted_from_dockers_forward_policy() {
     let without_calico = ("Running", "Stopped");
     let count = |edits: Edits<'_>| imported(&site(edits), false).text.matches("calico-forwarding").count();
     assert_eq!([count(&[drops, without_calico]), count(&[drops]), count(&[without_calico])], [2, 0, 0]);
+}
+
+#[test]
+fn the_network_isolator_stays_in_the_list_if_it_is_the_only_one() {
+    let isolator = r"--isolation=com_mesosphere_mesos_NetworkIsolator\u0000--gc_delay";
+    let text = imported(&site(&[("--gc_delay", isolator)]), false).text;
+    assert!(!text.contains("cannot express"), "{text}");
+    let hosts = testkit::fixtures::rendered(&text, &Data::built_in()).unwrap();
+    let flag = &hosts[1].files[&"/etc/mesos-slave/isolation".parse::<model::HostPath>().unwrap()];
+    assert_eq!(flag.content.trim(), "com_mesosphere_mesos_NetworkIsolator");
+}
+
+#[test]
+fn a_sites_agent_keeps_a_name_from_a_reverse_lookup() {
+    let first_line = |edits: Edits<'_>, calico_only: bool| {
+        let text = imported(&site(edits), calico_only).text;
+        let hosts = testkit::fixtures::rendered(&text, &Data::built_in()).unwrap();
+        hosts[2].blocks.values().flat_map(|block| block.content.lines()).next().unwrap().to_owned()
+    };
+    let (no_flag, renamed) =
+        (("MESOS_HOSTNAME=", "OTHER="), (r#""hostname": "agent-2""#, r#""hostname": "ip-12.cloud""#));
+    assert_eq!(first_line(&[no_flag, renamed], true), "10.0.0.12 ip-12.cloud");
+    for (edits, calico_only) in [(&[no_flag][..], true), (&[renamed], true), (&[no_flag, renamed], false)] {
+        assert_eq!(first_line(edits, calico_only), "10.0.0.1 master-1");
+    }
+}
+
+#[test]
+fn calico_only_is_not_advised_for_several_masters_of_mesos_1() {
+    for calico_only in [false, true] {
+        let site = site(&[("0.28.2", "1.0.1"), ("--quorum=1", "--quorum=2")]);
+        let error = import(&site, &Options { calico_only, ..Options::default() }, &Data::built_in());
+        assert_eq!(error.unwrap_err().message, "cannot import Mesos 1.0.1 with several masters");
+    }
 }

@@ -2,6 +2,7 @@
 
 mod import;
 mod plan;
+mod unmanaged;
 
 use std::convert::Infallible;
 
@@ -36,6 +37,7 @@ fn answer(recording: &Value, question: &Question) -> Answer {
             Value::Null => return Answer::Nothing,
             body => format!("HTTP/1.0 200 OK\r\n\r\n{body}"),
         },
+        Question::Line { send, .. } => recording[send].as_str().unwrap_or_default().to_owned(),
         _ => return Answer::Nothing,
     };
     Answer::Bytes(text.into_bytes())
@@ -53,7 +55,7 @@ fn site(edits: Edits<'_>) -> Site {
         let running = read(&edited(recording, edits));
         SiteHost::new(running.clone(), &running.hostname).unwrap()
     });
-    Site { hosts: hosts.into(), unread: Vec::new() }
+    Site { hosts: hosts.into(), ..Site::default() }
 }
 
 fn imported(site: &Site, calico_only: bool) -> Imported {
@@ -67,6 +69,6 @@ fn imported(site: &Site, calico_only: bool) -> Imported {
 #[test]
 fn fuzz_running_programs() {
     testkit::fuzz::feed("running programs", &HOSTS.map(str::as_bytes), |bytes| {
-        read(&String::from_utf8_lossy(bytes)).other_hosts();
+        read(&String::from_utf8_lossy(bytes)).other_hosts(false);
     });
 }

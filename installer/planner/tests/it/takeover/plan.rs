@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 
 use super::{Edits, HOSTS, MASTER, answer, edited, imported, read, site};
+use config::render::{self, Templates};
 use data::Data;
 use facts::running::Program;
 use facts::{Facts, UnitFacts};
@@ -28,8 +29,14 @@ fn planned_on<T>(
     inspect: impl Fn(&Input<'_>) -> T,
 ) -> T {
     let (text, data) = (edited(&INVENTORY, edits), Data::built_in());
-    let (cluster, _) = testkit::fixtures::resolve(&text, &data);
-    let desired = testkit::fixtures::rendered(&text, &data).unwrap();
+    let (mut cluster, _) = testkit::fixtures::resolve(&text, &data);
+    let mut desired = testkit::fixtures::rendered(&text, &data).unwrap();
+    if edits.contains(&SECRETS) {
+        for owner in ["marathon", "mesos_agent", "mesos_framework", "mesos_marathon", "mesos_zookeeper"] {
+            cluster.secrets.insert(format!("{owner}_secret").parse().unwrap(), "generated".into());
+        }
+        desired = render::render(&cluster, &Templates::load(&data, &cluster.roles).unwrap()).unwrap();
+    }
     let packages = testkit::fixtures::packages(&desired);
     let facts = HOSTS.map(|recording| {
         let running = read(&edited(recording, recorded));
@@ -76,6 +83,9 @@ fn add_file(facts: &mut Facts, path: &str, text: &str) {
     };
     facts.files.insert(path.parse().unwrap(), file.into());
 }
+
+/// With this edit, the cluster has secrets, and so Marathon has its own principal.
+const SECRETS: (&str, &str) = ("marathon_options.mesos_authentication_principal", "#");
 
 const NOBODY: (&str, &str) = ("[vars]", "[vars]\nmarathon_options.mesos_user = \"nobody\"");
 
@@ -280,4 +290,78 @@ fn marathons_move_to_root_is_listed_unless_a_drop_in_keeps_its_user() {
     };
     assert_eq!(planned(&[], set_user, row).unwrap(), "marathon apps root");
     assert_eq!([planned(&[], with_drop_in, row), planned(&[], |_| {}, row)], [None, None]);
+}
+
+#[test]
+fn a_password_is_replaced_but_not_dropped() {
+    for (recorded, setting) in [
+        (
+            (
+                "MARATHON_ENV_VARS_PREFIX=",
+                r"MESOSPHERE_HTTP_CREDENTIALS=ops:hunter2\u0000MARATHON_ENV_VARS_PREFIX=",
+            ),
+            "marathon's `http_credentials`",
+        ),
+        (
+            ("--event_subscriber", r"--http_credentials\u0000ops:hunter2\u0000--event_subscriber"),
+            "marathon's `http_credentials`",
+        ),
+        (("--zk=zk://", "--zk=zk://ops:hunter2@"), "mesos-master's `zk`"),
+        (("MESOS_MASTER=zk://", "MESOS_MASTER=zk://ops:hunter2@"), "mesos-agent's `master`"),
+        (("--quorum=1", r"--quorum=1\u0000--credentials=/etc/site"), "mesos-master's `credentials`"),
+        (("--quorum=1", r"--quorum=1\u0000--authenticate_slaves"), "mesos-master's `authenticate_slaves`"),
+    ] {
+        let found = |edits: Edits<'_>| planned_on(&[recorded], edits, |_| {}, |it| problems(it, "takeover"));
+        let refusal = found(&[]);
+        let expected = format!("Failed: the run would drop the password or access rule in {setting} | ");
+        assert!(refusal.starts_with(&expected) && !refusal.contains("hunter2"), "{refusal}");
+        assert_eq!(found(&[SECRETS]), "", "{setting}");
+    }
+}
+
+#[test]
+fn a_login_in_a_file_that_a_flag_refers_to_is_not_dropped() {
+    let recorded = [
+        ("--zk=zk://localhost:2181/mesos", "--zk=file:///etc/zk"),
+        (r#""zk": "zk://"#, r#""zk": "zk://a:b@"#),
+    ];
+    let found = planned_on(&recorded, &[], |_| {}, |input| problems(input, "takeover"));
+    assert!(found.contains("in mesos-master's `zk`"), "{found}");
+}
+
+#[test]
+fn the_help_for_a_dropped_acl_or_variable_keeps_it() {
+    let acls = [("--quorum=1", r"--quorum=1\u0000--acls=/etc/acls")];
+    let line = r#"mesos_master_flags.acls = "/etc/acls""#;
+    let found = |edits: Edits<'_>| planned_on(&acls, edits, |_| {}, |it| problems(it, "takeover"));
+    assert!(found(&[]).contains(&format!("Keep it with `{line}`.")), "{}", found(&[]));
+    assert_eq!(found(&[("[vars]", &format!("[vars]\n{line}"))]), "");
+
+    let password = [("JAVA_OPTS=-Xmx400m", r"JAVA_OPTS=-Xmx400m\u0000MESOSPHERE_KEYSTORE_PASS=hunter2")];
+    let found = |change| planned_on(&password, &[], change, |it| problems(it, "takeover"));
+    assert!(found(|_| {}).contains("Put `MESOSPHERE_KEYSTORE_PASS=…` in a file"));
+    let add_drop_in = |facts: &mut Facts| {
+        add_file(facts, "/etc/systemd/system/marathon.service.d/key.conf", "EnvironmentFile=-/etc/key\n");
+        add_file(facts, "/etc/key", "MESOSPHERE_KEYSTORE_PASS=hunter2\n");
+    };
+    assert_eq!(found(add_drop_in), "");
+}
+
+#[test]
+fn a_stopped_marathon_keeps_its_password() {
+    let stop = |facts: &mut Facts| {
+        Arc::make_mut(&mut facts.running).services.remove(&Program::Marathon);
+        add_file(facts, "/etc/default/marathon", "export MESOSPHERE_HTTP_CREDENTIALS=ops:hunter2\n");
+    };
+    assert!(planned(&[], stop, |it| problems(it, "takeover")).contains("marathon's `http_credentials`"));
+    assert_eq!(planned(&[SECRETS], stop, |it| problems(it, "takeover")), "");
+}
+
+#[test]
+fn zookeepers_data_in_tmp_is_refused_with_the_steps_to_move_it() {
+    let in_tmp = [("dataDir=/var/lib", "dataDir=/tmp")];
+    let steps = "`mv -T /tmp/zookeeper /var/lib/zookeeper`, set `dataDir=/var/lib/zookeeper`";
+    assert!(imported(&site(&in_tmp), false).warnings.concat().contains(steps));
+    let found = planned_on(&in_tmp, &[], |_| {}, |input| problems(input, "takeover"));
+    assert!(found.starts_with("Failed") && found.contains(steps), "{found}");
 }
