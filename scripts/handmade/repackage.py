@@ -18,10 +18,14 @@ SOURCES = {
     "marathon.rpm": ["marathon"],
     "mesosphere-zookeeper.rpm": ["zookeeper"],
     "etcd.rpm": ["etcd"],
+    "old-etcd.rpm": ["etcd"],
+    "net-modules.rpm": ["net-modules"],
     "calicoctl": ["calicoctl"],
     "calico-node.tar": ["calico-node-image"],
     "calico-libnetwork.tar": ["calico-libnetwork-image"],
 }
+# The packages that differ from their specs, each with its spec and further options of rpmbuild.
+VARIANTS = {"old-etcd.rpm": ("etcd", ["--define=source_version 2.3.7"]), "net-modules.rpm": ("net-modules", ["--target=i386"])}
 MACROS = {"_binary_payload": "w.ufdio", "_buildshell": "/bin/bash", "_build_id_links": "none", "__os_install_post": "%{nil}"}
 BUSYBOX = """
 cp -L --parents /bin/busybox $(ldd /bin/busybox | grep -o '/[^ ]*') .
@@ -50,20 +54,20 @@ def cached(name: str, inputs: list[Path], make: Callable[[Path], None]) -> Path:
     return result
 
 
-def build_rpm(spec: Path, sources: list[Path], jars: list[Path], work: Path) -> None:
+def build_rpm(name: str, spec: Path, options: list[str], sources: list[Path], jars: list[Path], work: Path) -> None:
     """In the spec, `%{unpack} PATTERN...` enters the build root and extracts those files of the sources."""
     unpack = f'for rpm in {shlex.join(map(str, sources))}; do rpm2cpio "$rpm" | cpio -id --quiet "$@"; done'
     macros = MACROS | {
         "_topdir": str(work),
         "_sourcedir": str(SPECS),
-        "_build_name_fmt": f"{spec.stem}.rpm",
+        "_build_name_fmt": name,
         "source_version": sources[0].name.split("-")[-2],
         "unpack": f"mkdir -p %{{buildroot}}; cd %{{buildroot}}; unpack() {{ {unpack}; }}; unpack",
     }
     if jars:
         macros["jars"] = shlex.join(map(str, jars))
-    definitions = [f"--define={name} {value}" for name, value in macros.items()]
-    built = subprocess.run(["rpmbuild", "-bb", *definitions, spec], capture_output=True, text=True)
+    definitions = [f"--define={macro} {value}" for macro, value in macros.items()]
+    built = subprocess.run(["rpmbuild", "-bb", *definitions, *options, spec], capture_output=True, text=True)
     if built.returncode != 0:
         raise SystemExit(f"cannot build {spec}:\n{built.stderr}")
 
@@ -77,7 +81,8 @@ def site_file(name: str, packages: Path, zookeeper_jars: list[Path]) -> Path:
         raise SystemExit(f"{packages} has no package {SOURCES[name][0]} for Debian 12: pass the output directory of `build`")
     if not name.endswith(".rpm"):
         return cached(name, sources, lambda work: shell(f"rpm2cpio {shlex.quote(str(sources[0]))} | cpio -id --quiet", work))
-    spec = (SPECS / name).with_suffix(".spec")
+    stem, options = VARIANTS.get(name, (name.removesuffix(".rpm"), []))
+    spec = SPECS / f"{stem}.spec"
     jars = [jar.resolve() for jar in zookeeper_jars if "zookeeper" in name]
     inputs = [*sources, *jars, *sorted(SPECS.glob(f"{spec.stem}.*"))]
-    return cached(name, inputs, lambda work: build_rpm(spec, sources, jars, work))
+    return cached(name, inputs, lambda work: build_rpm(name, spec, options, sources, jars, work))

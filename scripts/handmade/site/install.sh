@@ -1,13 +1,15 @@
 #!/bin/bash
 # What the site's administrator did on a host. It runs on all hosts at once, in a directory with the host's packages.
 #
-# usage: install.sh plain|calico ADDRESS MASTER_ADDRESS...
+# usage: install.sh plain|calico[,OPTION]... ADDRESS MASTER_ADDRESS...
 set -euo pipefail
-form=$1 address=$2
+form=${1%%,*} options=,$1, address=$2
 shift 2
 masters=("$@")
 zookeepers=$(IFS=, && echo "${masters[*]/%/:2181}")
 export ETCD_AUTHORITY=${masters[0]}:2379
+
+with() { [[ $options == *",$1,"* ]]; }
 
 # put FILE LINE...
 put() {
@@ -30,6 +32,9 @@ await() {
 
 start() { systemctl enable --quiet --now "$@"; }
 
+# contain NAME DOCKER_OPTION... PROGRAM: runs one of the host's programs in a container, in place of an image of its own.
+contain() { docker run --detach --name "$1" "${@:2:$#-2}" --volume /:/host busybox /bin/busybox chroot /host "${!#}"; }
+
 zookeeper_serves() { { echo srvr >&0 && timeout 5 grep ^Mode; } <>"/dev/tcp/$address/2181"; }
 
 set_up_zookeeper() {
@@ -40,7 +45,13 @@ set_up_zookeeper() {
             echo "server.$((index + 1))=${masters[index]}:2888:3888" >>/etc/zookeeper/conf/zoo.cfg
         done
     fi
-    start zookeeper
+    ! with tmp-zookeeper || sed -i 's|^dataDir=.*|dataDir=/tmp/zookeeper|' /etc/zookeeper/conf/zoo.cfg
+    ! with zookeeper-login || sed -i 's|zk://|&ops:zk-password@|' /etc/mesos/zk
+    if with ensemble-containers; then
+        contain zookeeper --publish 2181:2181 /opt/mesosphere/zookeeper/bin/zkServer.sh
+    else
+        start zookeeper
+    fi
 }
 
 set_up_etcd() {
@@ -54,15 +65,36 @@ set_up_etcd() {
     fi
     put /etc/etcd/etcd.conf "ETCD_NAME=$name" 'ETCD_DATA_DIR="/var/lib/etcd/default.etcd"' ETCD_ENABLE_V2=true \
         'ETCD_LISTEN_CLIENT_URLS="http://0.0.0.0:2379"' "ETCD_ADVERTISE_CLIENT_URLS=\"http://$address:2379\"" "${clustering[@]}"
-    start etcd
+    tr -d '"' </etc/etcd/etcd.conf >etcd.env
+    if with ensemble-containers; then contain etcd --net host --env-file etcd.env /usr/bin/etcd; else start etcd; fi
 }
 
 set_up_master() {
     put_flags /etc/mesos-master "hostname=$address" "ip=$address" "quorum=$((${#masters[@]} / 2 + 1))" cluster=prod offer_timeout=5mins
+    await zookeeper_serves
+    start mesos-master
+}
+
+set_up_marathon() {
     put_flags /etc/marathon/conf "hostname=$address" event_subscriber=http_callback mesos_role=storage mesos_authentication_principal=site
     put /etc/sysconfig/marathon JAVA_OPTS=-Xmx400m "LIBPROCESS_IP=$address" MARATHON_TASK_LAUNCH_TIMEOUT=600000 MARATHON_ENV_VARS_PREFIX=SITE_
-    await zookeeper_serves
-    start mesos-master marathon
+    ! with zookeeper-login || put /etc/marathon/conf/zk "zk://$zookeepers/marathon"
+    if with password; then
+        put /etc/default/marathon MESOSPHERE_HTTP_CREDENTIALS=ops:http-password
+        (umask 077 && put /etc/calico-mesos-install/credentials/marathon '8080 ops:http-password')
+    fi
+    if with marathon-container && [[ $HOSTNAME == master-* ]]; then
+        contain marathon --net host --env-file /etc/sysconfig/marathon /usr/bin/marathon
+    else
+        start marathon
+    fi
+}
+
+# It starts last, so that a master's Marathon leads.
+set_up_standby_marathon() {
+    put /etc/mesos/zk "zk://$zookeepers/mesos"
+    await curl -f "http://${masters[0]}:8080/v2/leader"
+    set_up_marathon
 }
 
 set_up_docker() {
@@ -72,13 +104,14 @@ set_up_docker() {
         put /etc/sysconfig/calico "ETCD_AUTHORITY=$ETCD_AUTHORITY" CALICO_CTL_CONTAINER=1
         put /usr/lib/systemd/system/docker.service.d/docker.conf '[Service]' EnvironmentFile=/etc/sysconfig/calico \
             ExecStart= "$dockerd --cluster-store=etcd://\${ETCD_AUTHORITY}"
-        await curl -f "http://$ETCD_AUTHORITY/v2/keys"
+        { with ensemble-containers && [[ $HOSTNAME == master-* ]]; } || await curl -f "http://$ETCD_AUTHORITY/v2/keys"
     else
         [ "$HOSTNAME" != agent-1 ] || drop_in=10-site.conf
         put /etc/systemd/system/docker.service.d/$drop_in '[Service]' \
             ExecStart= "$dockerd --insecure-registry registry.site.test:5000 --label=site=prod"
     fi
     start docker
+    [ ! -e busybox.tar ] || docker import busybox.tar busybox
 }
 
 set_up_calico() {
@@ -118,25 +151,37 @@ write_variables() {
 }
 
 set_up_agent() {
-    docker import busybox.tar busybox
     install docker /usr/local/bin
     [ "$form" = plain ] || install docker-one-network /usr/local/bin
     if [ "$HOSTNAME" = agent-1 ]; then write_flag_files; else write_variables; fi
+    ! with reverse-name || sed -i /MESOS_HOSTNAME/d /etc/default/mesos
     # A restarted agent kills the tasks that do not respond within two seconds.
     [ ! -e /sys/fs/cgroup/cpu/cpu.shares ] || echo 8192 >/sys/fs/cgroup/cpu/cpu.shares
     start mesos-slave
 }
 
 grep -v " $HOSTNAME\$" hosts >>/etc/hosts
+if with reverse-name; then
+    # A cloud's name for agent-2, which precedes its own.
+    { sed -n 's/ agent-2$/ ip-2.cloud.test/p' hosts && cat /etc/hosts; } >hosts.new
+    cat hosts.new >/etc/hosts
+fi
 rpm --install --nodigest --nofiledigest ./*.rpm
+[ ! -e marathon.rpm ] || rpm --install /usr/share/lab-repository/java-headless-*.rpm
 if [[ $HOSTNAME == master-* ]]; then
-    rpm --install /usr/share/lab-repository/java-headless-*.rpm
     install client.py /usr/local/bin/site-client
     cp site-client.service /etc/systemd/system
+    ! with ensemble-containers || set_up_docker
     set_up_zookeeper
-    [ "$form" = plain ] || set_up_etcd
+    if [ "$form" = calico ] || with ensemble-containers; then set_up_etcd; fi
     set_up_master
+    set_up_marathon
+    with ensemble-containers || [ "$form" = plain ] || set_up_docker
+    [ "$form" = plain ] || set_up_calico
+elif [ -e marathon.rpm ]; then
+    set_up_standby_marathon
+else
+    set_up_docker
+    [ "$form" = plain ] || set_up_calico
+    set_up_agent
 fi
-[ ! -e docker-ce.rpm ] || set_up_docker
-[ "$form" = plain ] || set_up_calico
-[[ $HOSTNAME == master-* ]] || set_up_agent

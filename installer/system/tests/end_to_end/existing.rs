@@ -1,5 +1,7 @@
 //! Follows `docs/existing-clusters.md` on the cluster of `scripts/handmade`, which the tool did not install.
 
+mod refusals;
+
 use std::process::Command;
 
 use camino::Utf8Path;
@@ -27,7 +29,7 @@ docker info --format '{{.Labels}} {{.ClusterStore}}'";
 
 #[test]
 fn calico_is_added_beside_mesos_and_removed_again() {
-    let site = Site::install("existing-plain", "plain", 1);
+    let site = Site::install("existing-plain", "plain --with reverse-name", 1);
     let (services, setup) = (site.lab.on("master-1", MASTER_SERVICES), site.on_agents(AGENT_SETUP));
 
     let master = site.lab.address(101);
@@ -45,6 +47,23 @@ fn calico_is_added_beside_mesos_and_removed_again() {
     site.follow("--calico-only");
     site.run("calico-mesos-install plan inventory.toml --detailed-exitcode");
     assert_eq!(site.on_agents("docker info --format '{{.Labels}}'"), ["[site=prod]"; 2]);
+
+    // The site's configuration management brings a drop-in back.
+    let drop_in = "/etc/systemd/system/docker.service.d/override.conf";
+    site.lab.on(
+        "agent-2",
+        &format!("printf '[Service]\\nExecStart=\\nExecStart=/usr/bin/dockerd\\n' >{drop_in}"),
+    );
+    site.run("calico-mesos-install plan inventory.toml").assert_check(
+        "docker-command",
+        "agent-2",
+        &[drop_in],
+    );
+    site.lab.on("agent-2", &format!("rm {drop_in}"));
+
+    site.run("grep -v host_reverse_name inventory.toml >renaming.toml");
+    let renaming = site.try_run("calico-mesos-install plan renaming.toml").exit(1);
+    renaming.assert_check("hostname", "agent-2", &["ip-2.cloud.test"]);
 
     site.follow("reset inventory.toml --yes");
     assert_eq!(site.on_agents(AGENT_SETUP), setup);
@@ -83,10 +102,13 @@ struct Site {
 }
 
 impl Site {
+    /// `form` may be followed by options.
     fn install(name: &str, form: &str, masters: usize) -> Self {
-        let site = Self { lab: Lab::up(name, masters, 2) };
+        let site = Self { lab: Lab::up(name, masters, 2 + usize::from(form.contains("standby-marathon"))) };
         let packages = packages();
-        site.fixture(&["install", form, packages.as_str()]);
+        let mut arguments = Vec::from_iter(["install"].into_iter().chain(form.split(' ')));
+        arguments.insert(2, packages.as_str());
+        site.fixture(&arguments);
         // With this copy, `build` finds its packages up to date.
         site.run(&format!(
             "cp -a '{packages}' dist && mkdir .ssh && cp -p lab/id_ed25519 lab/known_hosts .ssh"
@@ -107,8 +129,12 @@ impl Site {
     }
 
     /// Runs the operator's command line, which must succeed. The tool prints JSON, unless its output is redirected.
-    #[allow(clippy::print_stdout, reason = "the output of a failed test shows how far it came")]
     fn run(&self, line: &str) -> Run {
+        self.try_run(line).exit(0)
+    }
+
+    #[allow(clippy::print_stdout, reason = "the output of a failed test shows how far it came")]
+    fn try_run(&self, line: &str) -> Run {
         println!("$ {line}");
         let json =
             if line.starts_with("calico-mesos-install") && !line.contains('>') { "--json" } else { "" };
@@ -118,7 +144,7 @@ impl Site {
             .args(["-c", &format!("PATH='{bin}':$PATH; {line} {json}")])
             .env("HOME", &home)
             .current_dir(&home);
-        Run::of(shell).exit(0)
+        Run::of(shell)
     }
 
     /// Runs the last block of the page that contains `words`.
