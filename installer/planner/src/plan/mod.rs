@@ -6,6 +6,7 @@
 mod actions;
 mod admission;
 mod cleanup;
+mod defer;
 mod deletion;
 mod diff;
 mod drift;
@@ -69,10 +70,10 @@ pub(crate) use {
     tasks::restarts,
 };
 
-use config::desired::{DesiredHost, Identity, ManagedUnit, Rolling, Tasks};
+use config::desired::{DesiredHost, ManagedUnit};
 use config::receipt::Receipt;
 use facts::{Facts, MountState, SettingFacts, UnitFacts};
-use model::{Digest, HostPath, PackageName, UnitName};
+use model::{Digest, PackageName, UnitName};
 use repository::PackageSet;
 
 /// Plans one host.
@@ -89,109 +90,66 @@ pub fn plan(
     check_supported(facts)?;
     site_roles::check(desired, facts)?;
     let desired = &system::applicable(desired, facts);
-    let mut changes = packages::steps(desired, facts, packages)?;
-    let mut written = site_files::steps(desired, facts);
-    written.extend(files::steps(desired, facts)?);
-    // Some services, such as the Mesos agent, save their configuration and fail to start once it changes. Delete that
-    // saved state before writing the changed files. In the opposite order, an interrupted run could leave a service
-    // that cannot start.
-    written.splice(0..0, identity::steps(desired, facts, &written));
-    let mut restarts = units::steps(desired, facts, &changes, &written)?;
-    defer_files(&mut written, desired, &restarts);
-    defer_packages(&mut changes, &mut written, desired, &restarts);
-    let mut steps = units::stops(desired, facts);
-    steps.extend(keys::steps(desired, facts));
-    steps.extend(written.extract_if(.., |step| packages::defines_mirrors(step)));
-    steps.extend(changes.extract_if(.., |step| !matches!(step.action, Action::Packages(_))));
-    steps.extend(written.extract_if(.., |step| site_files::frees_directory(step, desired)));
-    steps.extend(changes);
-    steps.extend(hold::step(desired, facts, packages));
-    let reloads = system::reloads(desired, facts, &written);
-    steps.extend(written);
-    steps.extend(reloads);
-    let mut settings = system::steps(desired, facts, &restarts);
-    steps.extend(settings.extract_if(.., |step| !step.action.follows_restarts()));
-    steps.extend(restarts.extract_if(.., |step| step.action.after_role().is_none()));
-    steps.extend(settings);
-    steps.extend(policy::step(desired, facts));
-    restarts.sort_by_key(|step| matches!(&step.action, Action::Set(set) if set.is_last));
-    steps.extend(restarts);
+    let Changes { of_packages, files, units } = Changes::of(desired, facts, packages)?;
+
+    let (mirror_definitions, files) = split(files, packages::defines_mirrors);
+    let (files_in_the_way, files) = split(files, |step| site_files::frees_directory(step, desired));
+    let (transaction, uploads) = split(of_packages, |step| matches!(step.action, Action::Packages(_)));
+    let system_reloads = system::reloads(desired, facts, &files);
+    let (system_settings_in_use, system_settings) =
+        split(system::steps(desired, facts, &units), |step| step.action.follows_restarts());
+    let (settings_after_roles, units) = split(units, |step| step.action.after_role().is_some());
+    let (last_values, settings_after_roles) =
+        split(settings_after_roles, |step| matches!(&step.action, Action::Set(set) if set.is_last));
+
+    let stages = [
+        units::stops(desired, facts),
+        keys::steps(desired, facts),
+        mirror_definitions,
+        uploads,
+        files_in_the_way,
+        transaction,
+        Vec::from_iter(hold::step(desired, facts, packages)),
+        files,
+        system_reloads,
+        system_settings,
+        units,
+        system_settings_in_use,
+        Vec::from_iter(policy::step(desired, facts)),
+        settings_after_roles,
+        last_values,
+    ];
+    let steps = stages.into_iter().flatten().collect();
     Ok(HostPlan { unhealthy: units::unhealthy(desired, facts), ..HostPlan::new(desired.host.clone(), steps) })
 }
 
-/// The files that the steps write or remove. Each comes with the step's `held_by` field, which the caller can set to
-/// defer the change until that unit restarts. Files that keep a running value are left out: the site's files that gave
-/// it are replaced at once.
-fn deferrable_files(steps: &mut [Step]) -> impl Iterator<Item = (&HostPath, &mut Option<UnitName>)> {
-    steps.iter_mut().filter_map(|step| match &mut step.action {
-        Action::WriteFile(file) if file.keeps_value != Some(true) => Some((&file.path, &mut file.held_by)),
-        Action::RemoveFile(file) if !file.set_aside => Some((&file.path, &mut file.held_by)),
-        _ => None,
-    })
+/// The steps that depend on each other: packages and files decide the restarts, which defer some of them in turn.
+struct Changes {
+    of_packages: Vec<Step>,
+    files: Vec<Step>,
+    units: Vec<Step>,
 }
 
-/// Defers two kinds of file changes until just before the unit that reads the file restarts: changes to ensemble member
-/// lists, and changes that make a service lose its tasks. In the second case, the tasks must be moved to other hosts
-/// first.
-fn defer_files(written: &mut [Step], desired: &DesiredHost, restarts: &[Step]) {
-    let is_restarted = |unit: &&ManagedUnit| restarts.iter().any(|step| tasks::restarts(step, &unit.name));
-    for (path, held_by) in deferrable_files(written) {
-        let waits = desired.files.get(path).is_some_and(|file| file.waits_for_restart);
-        let holds = |unit: &&ManagedUnit| {
-            let is_identity = |identity: &Identity| {
-                identity.kept_in == *path
-                    || identity::is_listed(path.as_str(), identity.files.iter().chain(&identity.replaced))
-            };
-            let ends_tasks = |tasks: &Tasks| identity::is_listed(path.as_str(), &tasks.ended_by);
-            waits && unit.reads.contains(path)
-                || unit.identity.as_ref().is_some_and(is_identity)
-                || unit.tasks.as_ref().is_some_and(ends_tasks)
-        };
-        if let Some(unit) = desired.units.iter().filter(is_restarted).find(holds) {
-            *held_by = Some(unit.name.clone());
-        }
+impl Changes {
+    fn of(desired: &DesiredHost, facts: &Facts, packages: Option<&PackageSet>) -> Result<Self, PlanError> {
+        let mut of_packages = packages::steps(desired, facts, packages)?;
+        let mut written = site_files::steps(desired, facts);
+        written.extend(files::steps(desired, facts)?);
+        // Some services, such as the Mesos agent, save their configuration and fail to start once it changes. Delete
+        // that saved state before writing the changed files. In the opposite order, an interrupted run could leave a
+        // service that cannot start.
+        let mut files = identity::steps(desired, facts, &written);
+        files.extend(written);
+        let units = units::steps(desired, facts, &of_packages, &files)?;
+        defer::files(&mut files, desired, &units);
+        defer::packages(&mut of_packages, &mut files, desired, &units);
+        Ok(Self { of_packages, files, units })
     }
 }
 
-/// Defers package upgrades until just before a service that runs tasks restarts. Restarts are rolling, so a host may
-/// wait a long time for its turn. If it were upgraded earlier, the old running service would launch new tasks with the
-/// new version's programs.
-fn defer_packages(changes: &mut [Step], written: &mut [Step], desired: &DesiredHost, restarts: &[Step]) {
-    let restarted = restarts.iter().filter_map(|step| match &step.action {
-        Action::Restart(restart) => desired.units.iter().find(|unit| unit.name == restart.unit),
-        _ => None,
-    });
-    let restarted: Vec<&ManagedUnit> = restarted.collect();
-    // Do not defer the package upgrade if the plan also starts a service, which would then start in its old version.
-    let is_together = restarted.iter().all(|unit| unit.rolling == Rolling::AgentsAtOnce)
-        && !restarts.iter().any(|step| matches!(step.action, Action::Start(_)));
-    let first =
-        restarted.first().filter(|_| is_together && restarted.iter().any(|unit| unit.tasks.is_some()));
-    let Some(first) = first else { return };
-    for step in changes {
-        if let Action::Packages(packages) = &mut step.action
-            // Do not defer a transaction that installs new packages: managed files may need the directories and users
-            // that those packages create.
-            && packages.changes.iter().all(PackageChange::is_of_installed)
-        {
-            packages.held_by = Some(first.name.clone());
-            defer_flags(written, desired, first);
-        }
-    }
-}
-
-/// Defers changes to flag files, each of which holds one command-line option, until the unit `first` restarts. The
-/// package upgrade is deferred to the same restart, and the old version may not know the new version's flags.
-fn defer_flags(written: &mut [Step], desired: &DesiredHost, first: &ManagedUnit) {
-    let is_flag =
-        |path: &HostPath| desired.flag_folders.iter().any(|directory| directory.contains(path.as_str()));
-    for (path, held_by) in deferrable_files(written) {
-        // Leave a flag file alone if it is already deferred. That applies to flags that the Mesos agent cannot change
-        // without registering anew, which wait for the agent's own restart.
-        if is_flag(path) && held_by.is_none() {
-            *held_by = Some(first.name.clone());
-        }
-    }
+/// Returns the steps that satisfy `is_first`, and the others. Both keep their order.
+fn split(steps: Vec<Step>, is_first: impl Fn(&Step) -> bool) -> (Vec<Step>, Vec<Step>) {
+    steps.into_iter().partition(is_first)
 }
 
 /// The receipt as it will be after the plan is executed. Writing the receipt is not a plan step, since it does not
