@@ -7,6 +7,6 @@ if [ "$1" = stop ]; then
     systemctl reset-failed -- "$timer.service" 2>/dev/null
     systemd-run --quiet --on-active="$3" --timer-property=AccuracySec=1s --unit="$timer" "$(command -v systemctl)" start "$2" &&
         systemctl stop -- "$2"
-elif systemctl is-enabled -q -- "$2"; then
+else
     systemctl start -- "$2"
 fi

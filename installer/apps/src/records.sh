@@ -21,7 +21,9 @@ store_record() (
 
 remove_record() { [ ! -e "$records/$1" ] || { rm -f -- "$records/$1" && sync_directory "$records"; }; }
 
-# remove_if_started NAME UNIT: a unit that is disabled was stopped for good.
+# remove_if_started NAME UNIT: a disabled unit that the receipt does not list was stopped for good.
 remove_if_started() {
-    if systemctl is-active -q -- "$2" || ! systemctl is-enabled -q -- "$2"; then remove_record "$1"; fi
+    if systemctl is-active -q -- "$2" || ! { systemctl is-enabled -q -- "$2" || grep -qsF "\"$2\"" "${records%/*}/receipt.json"; }; then
+        remove_record "$1"
+    fi
 }

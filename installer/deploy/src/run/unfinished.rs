@@ -305,7 +305,9 @@ impl HostRun<'_> {
     fn is_undone(&self, record: &Record) -> bool {
         let Change::Stopped { unit } = &record.change else { return false };
         let now = self.facts().and_then(|facts| facts.units.get(unit));
-        now.is_none_or(|now| now.is_running() || !now.is_enabled())
+        // A site may run its agent without enabling it.
+        let is_wanted = self.desired().units.iter().any(|wanted| wanted.name == *unit);
+        now.is_none_or(|now| now.is_running() || !now.is_enabled() && !is_wanted)
     }
 
     /// Returns the record that this host's drain step stores to note that it has stopped the agent. Returns `None` if

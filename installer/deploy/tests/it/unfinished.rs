@@ -186,3 +186,14 @@ fn a_check_that_fails_after_a_change_is_no_refusal() {
     assert!(!format!("{reports:?}").contains(&refusal), "{reports:?}");
     assert!(matches!(site.reboot(""), Err(RunError::Whole(_))), "without a change it is refused");
 }
+
+#[test]
+fn a_drained_agent_is_still_to_be_started_if_its_unit_is_disabled() {
+    let site = Site::new();
+    let mut host = site.bench.hosts.host("a1");
+    host.unfinished.push(STOPPED.to_owned());
+    let agent = host.units.get_mut("mesos-slave.service").unwrap();
+    (agent.active, agent.sub, agent.enabled) = ("inactive".into(), "dead".into(), "disabled".into());
+    drop(host);
+    assert_eq!(site.unfinished("a1").len(), 1);
+}

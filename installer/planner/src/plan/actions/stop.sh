@@ -3,6 +3,10 @@
 # $4: a command to try first.
 (eval "${4-}") </dev/null
 systemctl stop -- "$2" || exit
+# Otherwise the next run would undo the drain that has stopped the unit.
+for record in "$1"/unfinished/stopped-*.json; do
+    ! grep -qsF "\"$2\"" "$record" || rm -f -- "$record" || exit
+done
 (eval "${3-}") </dev/null || exit
 if [ "$(systemctl show -p UnitFileState -- "$2")" != UnitFileState= ]; then systemctl disable -- "$2" || exit; fi
 systemctl reset-failed -- "$2" 2>/dev/null
