@@ -13,6 +13,9 @@ use model::diagnostic::commas;
 use model::{HostPath, UnitName};
 use services::components;
 
+/// The drop-ins that matter only when their unit starts, and so restart nothing.
+const FOR_NEXT_START: [&str; 2] = [MOUNTS_DROP_IN, "calico-mesos-install-dependants.conf"];
+
 /// The steps that stop the units which earlier runs installed but no role requires any more. These steps come first in
 /// a plan, because a unit cannot be stopped properly once its unit file is removed.
 pub(super) fn stops(desired: &DesiredHost, facts: &Facts) -> Vec<Step> {
@@ -312,7 +315,7 @@ fn has_read(unit: &ManagedUnit, facts: &Facts, path: &HostPath) -> bool {
 
 fn defines(path: &HostPath, unit: &UnitName) -> bool {
     is_unit_file(path)
-        && path.file_name() != MOUNTS_DROP_IN
+        && !FOR_NEXT_START.contains(&path.file_name())
         && path
             .as_str()
             .split('/')

@@ -91,3 +91,18 @@ fn the_socket_options_wait_for_dockers_next_restart() {
     file.content = older.replace(" $SOCKET_OPTIONS", "").into();
     assert!(!restarts_docker(&released, &now) && !restarts_docker(&now, &released));
 }
+
+#[test]
+fn the_drop_in_that_starts_calico_with_docker_restarts_nothing() {
+    let directory = tempfile::tempdir().unwrap();
+    let after = agent(&directory, &[("m1", 1)]);
+    let mut before = after.clone();
+    let drop_in = path("/etc/systemd/system/docker.service.d/calico-mesos-install-dependants.conf");
+    let text = before.files.remove(&drop_in).unwrap().content.to_string();
+    assert!(text.contains("' calico.service\n") && text.contains("' calico-libnetwork.service\n"), "{text}");
+    for (before, after) in [(&before, &after), (&after, &before)] {
+        let host = MemoryHost::settled(before, "t", [10, 0, 0, 11].into());
+        let plan = plan(after, &host.facts(&FactsQuery::about(after)), None).unwrap();
+        assert!(plan.changes() > 0 && plan.restarts().next().is_none(), "{plan:?}");
+    }
+}
