@@ -10,6 +10,7 @@
 mod access;
 mod before_reset;
 mod dispensable;
+mod downtime;
 mod in_place;
 mod resident;
 mod serving;
@@ -26,6 +27,7 @@ use std::time::Duration;
 use transport::Command;
 
 use self::access::Access;
+use self::downtime::{CHECK_APPS, MAKE_ROOM};
 use crate::event::Event;
 use crate::hosts::Hosts;
 use crate::places;
@@ -44,12 +46,6 @@ pub const RESUME: &str = include_str!("drain/resume.sh");
 
 /// The time allowed for the masters and Marathon to recover after a restart.
 const SETTLES: Duration = Duration::from_secs(60);
-
-const REMEDY: &str = "Free up resources on other agents and run the command again, or accept the loss of \
-     this agent's tasks with `--no-drain`.";
-
-const DOWNTIME_HELP: &str = "Check the application with `apps list` and run the command again, or accept its \
-     downtime with `--no-drain`.";
 
 /// Whether a drained agent leaves the cluster, which kills all its tasks and gives it a new ID.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -105,6 +101,8 @@ struct Move {
     resets: bool,
     /// See [`Disruption::switches_tls`].
     switches_tls: bool,
+    /// The IDs of the applications that may stop. Their persistent volumes stay protected.
+    allowed_downtime: BTreeSet<String>,
     within: Duration,
     access: Access,
 }
@@ -210,6 +208,7 @@ impl Move {
             reboots: false,
             resets: false,
             switches_tls: false,
+            allowed_downtime: cluster.allowed_downtime.clone(),
             within: cluster.rollout.drain_within.into(),
             access: Access::new(cluster, &desired.host, health),
         })
@@ -263,6 +262,7 @@ impl Move {
         let apps = view.apps.iter().filter(|app| app.live_tasks().any(is_here)).cloned();
         let (resident, apps): (Vec<App>, Vec<App>) = apps.partition(|app| returns && app.has_volumes());
         resident.iter().try_for_each(resident::can_return)?;
+        let (apps, unprotected): (Vec<App>, Vec<App>) = apps.into_iter().partition(|app| self.protects(app));
         let pinned =
             apps.iter().filter_map(|app| Some((app.id.clone(), places::obstacle(app, is_here, agents)?)));
         let pinned: Vec<_> = pinned.collect();
@@ -272,17 +272,18 @@ impl Move {
         let (own, others): (Vec<&Agent>, Vec<&Agent>) = agents.iter().partition(|agent| self.is(agent));
         let mut used = own.first().map(|agent| agent.used_resources).unwrap_or_default();
         let mut staying = 0;
-        for app in &resident {
+        for app in resident.iter().chain(&unprotected) {
             for _ in app.live_tasks().filter(|task| is_here(task)) {
                 used = used.plus(-1.0, Resources::of(app));
                 staying += 1;
             }
         }
         if staying < tasks.len() {
-            has_room(used, &others).map_err(|why| because(&why, REMEDY))?;
+            has_room(used, &others)
+                .map_err(|why| self.refusal(&why, apps.iter().map(|app| &app.id), MAKE_ROOM))?;
         }
         if let Some((_, why)) = pinned.first().filter(|_| !self.reboots) {
-            return Err(because(&beginning(why), REMEDY));
+            return Err(self.refusal(why, pinned.iter().map(|(id, _)| id), MAKE_ROOM));
         }
         Ok(Load {
             tasks,
@@ -318,7 +319,7 @@ impl Move {
                 write_duration(self.within),
                 few(apps)
             );
-            return Err(because(&why, DOWNTIME_HELP));
+            return Err(self.refusal(&why, apps, CHECK_APPS));
         }
         hosts.report(Event::Waits { what: "tasks to become ready on other agents", reason: &few(apps) });
         Ok(())
@@ -375,8 +376,9 @@ impl Move {
                 let unknown = places::unknown_constraints(app)
                     .map(|text| format!("possibly because of the constraint {text}"));
                 let details = commas([format!("{running} of {wanted}")].into_iter().chain(unknown));
-                (running < wanted).then(|| format!("{} ({details})", app.id))
+                (running < wanted).then(|| (&app.id, format!("{} ({details})", app.id)))
             });
+            let (ids, lacking): (Vec<_>, Vec<_>) = lacking.unzip();
             let lacking = beginning(few(lacking));
             if lacking.is_empty() {
                 return Ok(());
@@ -387,7 +389,7 @@ impl Move {
                     "timed out after {limit} waiting for the tasks to run on other agents: {lacking}; the \
                      drained agent was restarted so that the tasks can run on it again"
                 );
-                return Err(because(&why, REMEDY));
+                return Err(self.refusal(&why, ids, MAKE_ROOM));
             }
             hosts.report(Event::Waits { what: "the agent's tasks to run on other agents", reason: &lacking });
         }

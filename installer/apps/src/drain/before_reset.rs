@@ -24,10 +24,11 @@ impl Procedure for BeforeReset {
 
     fn run(&self, hosts: &mut dyn Hosts, drains: &Drains) -> Result<(), Stop> {
         // The reset deletes the records of an interrupted drain, so no later run could undo it.
-        let undone = self.0.access.undo.finish(self.host(), hosts).map_err(Stop::Because);
+        let undone = self.0.access.undo.finish(self.host(), hosts);
         let help = "Check the applications with `apps list`, and run `reset` again. To accept their downtime, \
              set `drain = \"never\"` in `[rollout]`.";
-        undone.and_then(|_| self.0.run(hosts, drains)).map_err(|stop| with_help(stop, help))
+        undone.map_err(|why| because(&why.message, help))?;
+        self.0.run(hosts, drains)
     }
 
     fn view(&self, hosts: &mut dyn Hosts) -> Result<View, Stop> {
@@ -35,21 +36,11 @@ impl Procedure for BeforeReset {
     }
 
     fn dry_run(&self, hosts: &mut dyn Hosts, view: &View) -> Result<Outage, Stop> {
-        let help =
-            "Scale the application to 0 first, or accept the risk with `drain = \"never\"` in `[rollout]`.";
-        self.0.dry_run(hosts, view).map_err(|stop| with_help(stop, help))
+        self.0.dry_run(hosts, view)
     }
 
     fn await_return(&self, hosts: &mut dyn Hosts, outage: &Outage) -> Result<(), Stop> {
         self.0.await_return(hosts, outage)
-    }
-}
-
-/// Replaces the drain's help, whose options `reset` does not have.
-fn with_help(stop: Stop, help: &str) -> Stop {
-    match stop {
-        Stop::Because(why) => because(&why.message, help),
-        other => other,
     }
 }
 

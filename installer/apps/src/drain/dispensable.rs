@@ -14,15 +14,16 @@ use serde_json::json;
 use transport::Command;
 
 use super::access::{Reply, scaled};
+use super::downtime::{CHECK_APPS, MAKE_ROOM};
 use super::serving::{Need, Spread};
-use super::{DOWNTIME_HELP, Load, Move, SETTLES, because, resident};
+use super::{Load, Move, SETTLES, because, resident};
 use crate::api::Call;
 use crate::event::Event;
 use crate::hosts::{Hosts, PAUSE};
 use crate::procedure::Stop;
 use crate::undo::AGENT_UNIT;
 use crate::view::{App, Master};
-use model::diagnostic::{beginning, few};
+use model::diagnostic::few;
 
 /// How long the agent may stay stopped while new tasks are launched on other agents. This must be below 75 s, after
 /// which the master would remove the agent and its tasks.
@@ -49,6 +50,7 @@ impl Move {
             let mut gathered = load.needing(Need::Split, is_early);
             gathered.retain(|app| self.others_can_start(app));
             let mut awaited = resident::awaited(&load);
+            awaited.retain(|id| !self.allowed_downtime.contains(*id));
             awaited.extend(load.needing(Need::Wait, is_early).into_iter().map(|app| app.id.as_str()));
             // A reset has no health checks, so the agent before this one may still be restarting.
             if self.resets && is_early && load.lacks_agent {
@@ -58,10 +60,8 @@ impl Move {
                 return Ok(load);
             }
             if let Some(app) = gathered.iter().find(|app| !split_before.insert(app.id.clone())) {
-                return Err(because(
-                    &format!("Marathon keeps placing all tasks of {} on this agent", app.id),
-                    DOWNTIME_HELP,
-                ));
+                let why = format!("Marathon keeps placing all tasks of {} on this agent", app.id);
+                return Err(self.refusal(&why, [&app.id], CHECK_APPS));
             }
             match gathered.is_empty() {
                 true => self.await_serving(hosts, &awaited, begun)?,
@@ -128,7 +128,7 @@ impl Move {
                      application could not be scaled down",
                     app.id
                 );
-                return Err(because(&why, DOWNTIME_HELP));
+                return Err(self.refusal(&why, [&app.id], CHECK_APPS));
             }
         }
         self.watch(hosts, tasks, apps, SETTLES, |now| !now.is_deploying && now.here <= now.instances)
@@ -178,8 +178,9 @@ impl Move {
 
     /// Fails if the drain would kill the last task of an application that cannot run elsewhere.
     pub(super) fn ensure_serving(&self, load: &Load, is_early: bool) -> Result<(), Stop> {
-        match load.needing(Need::Capacity, is_early).into_iter().find_map(|app| load.obstacle(app)) {
-            Some(why) if !self.resets => Err(because(&beginning(why), DOWNTIME_HELP)),
+        let apps = load.needing(Need::Capacity, is_early);
+        match apps.iter().find_map(|app| load.obstacle(app)) {
+            Some(why) if !self.resets => Err(self.refusal(why, apps.iter().map(|app| &app.id), MAKE_ROOM)),
             _ => Ok(()),
         }
     }

@@ -39,19 +39,23 @@ impl Move {
         apps: &[App],
         agents: &[Agent],
     ) -> Result<Load, Stop> {
-        let apps: Vec<App> = owners(&tasks, apps).cloned().collect();
+        let mut apps: Vec<App> = owners(&tasks, apps).cloned().collect();
         // Marathon would relaunch the task at once, while Docker and the agent restart. That can lose the task, and
         // with it the volume.
         if let Some(app) = apps.iter().find(|app| app.has_volumes()) {
-            return Err(because(
-                &format!(
-                    "{} runs in Docker with a persistent volume, which Docker's restart could lose",
-                    app.id
-                ),
+            let why = format!(
+                "{} runs in Docker with a persistent volume, which Docker's restart could lose",
+                app.id
+            );
+            let help = if self.resets {
+                "Scale the application to 0 first, or accept the risk with `drain = \"never\"` in `[rollout]`."
+            } else {
                 "Scale the application to 0 for this run. Or set `drain = \"always\"` in `[rollout]`, which \
-                 restarts all of the agent's tasks and keeps their volumes.",
-            ));
+                 restarts all of the agent's tasks and keeps their volumes."
+            };
+            return Err(because(&why, help));
         }
+        apps.retain(|app| self.protects(app));
         // One task elsewhere is enough to keep an application serving.
         let obstacle = |app: &App| {
             let first = app.live_tasks().find(|task| tasks.contains(&task.id))?;

@@ -171,6 +171,7 @@ fn procedure(tasks: &str, ended: &str) -> Move {
         reboots: false,
         resets: false,
         switches_tls: false,
+        allowed_downtime: BTreeSet::new(),
         within: Duration::from_secs(60),
         access: Access { agent: "a".parse().unwrap(), masters, undo: Undo::new(&SITE.0) },
     }

@@ -3,6 +3,7 @@
 use super::{Common, Exit, Failure};
 use crate::support::change::{Change, change};
 use crate::support::checks::CheckArgs;
+use crate::support::drain::DowntimeArgs;
 use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
 use crate::support::volumes::VolumeArgs;
@@ -13,6 +14,8 @@ use deploy::mission::Reset;
 pub struct Args {
     #[command(flatten)]
     hosts: HostArgs,
+    #[command(flatten)]
+    downtime: DowntimeArgs,
     /// Make the changes without asking for confirmation.
     #[arg(short, long)]
     yes: bool,
@@ -26,7 +29,8 @@ pub struct Args {
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
-    let prepared = Prepared::load_for_inspection(common, &args.hosts)?;
+    let mut prepared = Prepared::load_for_inspection(common, &args.hosts)?;
+    args.downtime.apply_to(&mut prepared);
     let mut skip = args.checks.skipped(&prepared.cluster.roles)?;
     skip.extend(args.volumes.skipped());
     let how = Change { command: "reset", yes: args.yes, skip, ..Change::default() };

@@ -65,6 +65,7 @@ impl Resolved {
             provided: inventory.packages.provided.iter().map(|name| name.value.clone()).collect(),
             mirrors: None,
             rollout: inventory.rollout,
+            allowed_downtime: Default::default(),
             access: access(inventory).into(),
             firewall: inventory.access.firewall.clone(),
             tls: inventory.tls.is_on(),

@@ -81,6 +81,8 @@ pub struct Cluster {
     pub mirrors: Option<Mirrors>,
     /// The `[rollout]` limits, such as how many hosts a run changes at a time and how many may fail.
     pub rollout: Rollout,
+    /// The IDs of the applications that drains may stop (`--allow-downtime`). Resolving leaves the set empty.
+    pub allowed_downtime: BTreeSet<String>,
     /// The networks that may connect to the cluster's ports, without overlaps: the addresses of the cluster's hosts,
     /// and the networks listed in `[access]`.
     pub access: Arc<[Ipv4Net]>,

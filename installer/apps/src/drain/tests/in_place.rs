@@ -129,3 +129,30 @@ fn a_reset_waits_for_a_restarting_agent_but_not_for_a_dead_one() {
         assert_eq!(cluster.done.iter().any(|change| change == STOPS), is_spread);
     }
 }
+
+#[test]
+fn downtime_is_accepted_for_one_application_and_the_others_stay_protected() {
+    for departure in [Departure::Never, Departure::Temporary] {
+        let drain = |allowed: &str| Move {
+            departure,
+            allowed_downtime: [allowed.to_owned()].into(),
+            ..procedure("3 job.1 web.1 web.2", "3 job.1 web.1 web.2")
+        };
+        let mut cluster = cluster(&gathered(), pinned());
+        let Err(Stop::Because(why)) = drain("/web").run(&mut cluster, &Drains::default()) else { panic!() };
+        let help = why.all_help().unwrap();
+        assert!(help.starts_with("To let only /job stop, pass `--allow-downtime /job`."), "{help}");
+        assert!(cluster.done.is_empty());
+
+        drain("/job").run(&mut cluster, &Drains::default()).unwrap();
+        assert_eq!(cluster.done[1], STOPS, "/web is spread first");
+    }
+}
+
+#[test]
+fn accepted_downtime_does_not_risk_a_volume() {
+    let mut cluster = cluster(&moving(2), job(json!([]), with_volume("job.1", "a", "TASK_RUNNING")));
+    let allowed_downtime = ["/job".to_owned()].into();
+    let drain = Move { departure: Departure::Never, allowed_downtime, ..procedure("1 job.1", "1 job.1") };
+    assert!(message(drain.run(&mut cluster, &Drains::default())).contains("persistent volume"));
+}
