@@ -5,6 +5,7 @@
 //! - `system`: kernel, SELinux, firewall
 //! - `questions`: queries to services, programs and the host's resolver; `dns`: the format of DNS queries
 //! - `running`: the settings of programs that the tool did not install
+//! - `workload`: containers, listening ports and the agent's ID
 //! - `trial`: a trial installation by the package manager
 //! - `compact`: reduces the memory used by the facts of many hosts
 //! - `health`: the evaluation of health checks
@@ -47,6 +48,7 @@ mod state;
 mod system;
 mod trial;
 mod unknown;
+pub mod workload;
 
 pub use environment::{Environment, Listener, ModuleState, Network, Process};
 pub use health::{leaders, problems};

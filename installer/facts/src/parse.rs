@@ -116,8 +116,12 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
             "fault" => facts.fault = Some(record.text()?),
             "pending" => {
                 let file = record.text()?;
-                facts.is_restoring |= file.rsplit('/').next() == Some(super::RESTORE_MARK);
-                facts.pending.extend(file.rsplit('/').next().and_then(|name| name.parse::<UnitName>().ok()));
+                match file.rsplit('/').next().unwrap_or_default() {
+                    super::RESTORE_MARK => facts.is_restoring = true,
+                    super::workload::STOPPED_MARK => facts.has_stopped_containers = true,
+                    super::workload::BASELINE_MARK => facts.has_baseline = true,
+                    unit => facts.pending.extend(unit.parse::<UnitName>().ok()),
+                }
             }
             "unfinished" if facts.unfinished.len() >= MOST_UNFINISHED => {
                 return Err(record.wrong("too many unfinished runs"));

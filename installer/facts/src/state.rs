@@ -49,6 +49,12 @@ pub struct Facts {
     pub pending: BTreeSet<UnitName>,
     /// Whether a restore stopped the host's services and did not finish.
     pub is_restoring: bool,
+    /// Whether a restart of Docker has stopped containers that no run has started again.
+    pub has_stopped_containers: bool,
+    /// Whether the host has the notes of a first run, which no run has found to hold.
+    pub has_baseline: bool,
+    /// The host's containers, or why they are unknown. Read only if its plan stops or starts any.
+    pub workload: Option<Arc<Result<super::workload::Workload, Explanation>>>,
     /// The host's raw notes about temporary changes that a run has made and not yet undone, such as draining an agent.
     pub unfinished: Vec<String>,
     /// Whether a run holds the host's lock. Only gathered if `unfinished` is not empty.

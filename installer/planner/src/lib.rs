@@ -6,6 +6,7 @@
 
 pub mod archive;
 pub mod backup;
+pub mod baseline;
 pub mod checks;
 pub mod ensemble;
 pub mod explain;

@@ -5,9 +5,11 @@ mod actions;
 mod answer;
 mod data;
 mod profiles;
+mod workload;
 
 pub use data::MemoryData;
 pub use profiles::MemoryProfiles;
+pub use workload::{MemoryContainer, MemoryWorkload};
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -67,6 +69,8 @@ pub struct MemoryHost {
     pub data: MemoryData,
     /// The network policy, if this host applies it for the cluster.
     pub profiles: MemoryProfiles,
+    /// What runs beside the tool's services.
+    pub workload: MemoryWorkload,
     /// The output of each script that role files define to query the host, by the name of the value (fact) that it
     /// prints.
     pub values: BTreeMap<FactName, String>,
@@ -237,6 +241,8 @@ impl MemoryHost {
             os_name: "Memory 1".to_owned(),
             pending: self.pending.clone(),
             is_restoring: self.data.is_restoring,
+            has_stopped_containers: !self.workload.stopped.is_empty(),
+            has_baseline: self.workload.baseline.is_some(),
             unfinished: self.unfinished.clone(),
             uptime: UPTIME,
             memory: 8 << 30,

@@ -20,6 +20,9 @@ pub struct Overview {
     pub settings: Vec<SettingChange>,
     /// The IDs of the tasks that will restart, by host.
     pub restarted_tasks: BTreeMap<HostName, BTreeSet<String>>,
+    /// Each further outage, such as that of a container outside Mesos, with its hosts.
+    #[serde(default)]
+    pub outages: BTreeMap<String, Vec<HostName>>,
     /// Each change that `reset` cannot undo, with its hosts.
     pub irreversible: BTreeMap<String, Vec<HostName>>,
 }
@@ -50,6 +53,8 @@ impl Overview {
         let mut settings: BTreeMap<SettingChange, Vec<HostName>> = BTreeMap::new();
         let mut irreversible: BTreeMap<String, Vec<HostName>> = BTreeMap::new();
         let mut restarted_tasks = BTreeMap::new();
+        let mut outages: BTreeMap<String, Vec<HostName>> = BTreeMap::new();
+        let drains = input.hosts.iter().filter(|subject| subject.plan.is_ok_and(HostPlan::drains)).count();
         for subject in used {
             let host = &subject.host.name;
             let others = [pool_change(input.cluster, subject), wrapper_change(subject), user_change(subject)];
@@ -58,6 +63,11 @@ impl Overview {
             }
             let Ok(plan) = subject.plan else { continue };
             restarted_tasks.insert(host.clone(), killed_tasks(input.cluster, subject, plan));
+            for (_, outage) in
+                crate::plan::outages(plan, input.cluster, subject.desired, subject.facts, drains)
+            {
+                outages.entry(outage).or_default().push(host.clone());
+            }
             for change in crate::plan::irreversible(subject.desired, subject.facts, plan) {
                 irreversible.entry(change).or_default().push(host.clone());
             }
@@ -65,7 +75,7 @@ impl Overview {
         restarted_tasks.retain(|_, tasks| !tasks.is_empty());
         let settings =
             settings.into_iter().map(|(change, hosts)| SettingChange { hosts, ..change }).collect();
-        Some(Self { settings, restarted_tasks, irreversible })
+        Some(Self { settings, restarted_tasks, outages, irreversible })
     }
 }
 

@@ -40,6 +40,7 @@ fn topic(action: &Action) -> Option<Topic> {
         | A::Disable(_)
         | A::Start(_)
         | A::Restart(_)
+        | A::StartContainers(_)
         | A::Reload(_)
         | A::Stop(_)
         | A::Set(_)

@@ -21,6 +21,8 @@ pub fn show_takeover(overview: &Overview) -> String {
     };
     let tasks = overview.restarted_tasks.iter().map(|(host, tasks)| format!("{host}: {}", commas(tasks)));
     text += &section("Tasks that will restart", tasks.collect());
+    let outages = overview.outages.iter().map(|(outage, of)| format!("{}: {outage}", hosts(of)));
+    text += &section("Other outages", outages.collect());
     let irreversible = overview.irreversible.iter().map(|(change, of)| format!("{}: {change}", hosts(of)));
     text + &section("Changes that `reset` cannot undo", irreversible.collect()) + "\n"
 }

@@ -4,6 +4,7 @@
 //! This module contains no SSH or terminal code: it only calls [`Host`] and sends events.
 
 mod schedule;
+pub(crate) mod watch;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::mpsc::channel;
@@ -12,6 +13,7 @@ use std::time::Instant;
 
 use schedule::{NodeOutcome, Schedule};
 pub(crate) use schedule::{Simulation, simulate};
+pub use watch::Watch;
 
 use crate::event::{Event, Events};
 use crate::host::{Cancel, Host, HostError, Progress, Reminder, StepFailed};
@@ -44,6 +46,8 @@ pub struct TaskState<'a> {
     pub host: &'a mut dyn Host,
     /// The result of the steps that were executed on the host so far.
     pub executed: &'a mut Executed,
+    /// Set in the first run on a host.
+    pub watch: Option<&'a mut Watch>,
 }
 
 impl<'a> HostTask<'a> {
@@ -124,6 +128,7 @@ pub fn execute(
                             Some((_, HostError::Unhealthy { is_displaced: true, .. })) => {
                                 NodeOutcome::Displaced
                             }
+                            Some((_, HostError::Harmed(_))) => NodeOutcome::Harmed,
                             Some(_) => NodeOutcome::Failed,
                         };
                         let mut state = task.state();
@@ -173,7 +178,8 @@ fn leads(node: &Node, task: &HostTask<'_>) -> bool {
 fn run(node: &Node, task: &HostTask<'_>, cancel: &Cancel, events: &Events) -> NodeResult {
     let Node { steps, after, .. } = node;
     let mut state = task.state();
-    let host = &mut *state.host;
+    let TaskState { host, watch, .. } = &mut *state;
+    let host = &mut **host;
     let mut changes = 0;
     let interrupted = |step: usize, changes: usize| {
         let step = task.plan.steps[step].action.to_string();
@@ -185,7 +191,7 @@ fn run(node: &Node, task: &HostTask<'_>, cancel: &Cancel, events: &Events) -> No
     // Store the receipt before the host's first change. If this run is interrupted, a later run then knows what it may
     // have left behind.
     if after.is_none()
-        && let Err(error) = prepare(host, task)
+        && let Err(error) = prepare(host, task, watch.as_deref_mut())
     {
         return NodeResult { changes, failed: Some(("prepare the host".to_owned(), error)) };
     }
@@ -202,6 +208,12 @@ fn run(node: &Node, task: &HostTask<'_>, cancel: &Cancel, events: &Events) -> No
             return NodeResult { changes, ..done };
         }
     }
+    // The host keeps its place in the window meanwhile, so that harm stops the next restart.
+    if let Some(watch) = watch.as_ref().filter(|_| node.window.is_some())
+        && let Err(error) = watch.after_restart(host, cancel)
+    {
+        return NodeResult { changes, failed: Some((watch::COMPARISON.to_owned(), error)) };
+    }
     let wait = task.last_wait.as_ref().filter(|_| steps.iter().any(|step| step + 1 == task.plan.steps.len()));
     let error = wait.and_then(|wait| wait(host).err());
     NodeResult { changes, failed: error.map(|error| ("wait for the host's tasks".to_owned(), error)) }
@@ -209,8 +221,9 @@ fn run(node: &Node, task: &HostTask<'_>, cancel: &Cancel, events: &Events) -> No
 
 /// Prepares a host for its first change. Stores the receipt, which lists everything that the run may install on the
 /// host. If the plan uploads files, also deletes the earlier uploads that are no longer needed.
-fn prepare(host: &mut dyn Host, task: &HostTask<'_>) -> Result<(), HostError> {
+fn prepare(host: &mut dyn Host, task: &HostTask<'_>, watch: Option<&mut Watch>) -> Result<(), HostError> {
     let Some(intent) = task.intent.as_ref().filter(|_| task.plan.changes() > 0) else { return Ok(()) };
+    watch.map_or(Ok(()), |watch| watch.note(host))?;
     host.keep_with_next_change(intent)?;
     if task.plan.steps.iter().any(|step| matches!(step.action, Action::Upload(_))) {
         host.prune(&task.needed)?;

@@ -19,6 +19,8 @@ pub(super) enum NodeOutcome {
     Failed,
     /// A step failed because another program was using the port of the step's service.
     Displaced,
+    /// The node's steps have stopped something that ran before. No further restart begins, whatever `max_failures` is.
+    Harmed,
     /// The node never started.
     Skipped,
 }
@@ -87,6 +89,8 @@ pub(super) struct Schedule<'g> {
     left: usize,
     /// The number of graph nodes whose steps are being executed now.
     running: usize,
+    /// Whether a node has had the outcome [`NodeOutcome::Harmed`].
+    is_halted: bool,
 }
 
 /// Which graph nodes the executor should start or skip next.
@@ -142,7 +146,7 @@ impl<'g> Schedule<'g> {
                 ..WindowState::default()
             });
         }
-        Self { graph, left: nodes.len(), nodes, gates, windows, running: 0 }
+        Self { graph, left: nodes.len(), nodes, gates, windows, running: 0, is_halted: false }
     }
 
     /// Begins the execution: returns the graph nodes to start or skip immediately.
@@ -155,6 +159,7 @@ impl<'g> Schedule<'g> {
 
     /// Records the result of a running node, and returns which nodes to start or skip next.
     pub(super) fn over(&mut self, node: NodeId, ended: NodeOutcome) -> Decisions {
+        self.is_halted |= ended == NodeOutcome::Harmed;
         if let Some(window) = self.graph.nodes[node].window {
             let window = &mut self.windows[window];
             window.running -= 1;
@@ -289,6 +294,9 @@ impl<'g> Schedule<'g> {
     /// Hosts that are out of service count against the limit, and are restarted before the other hosts. One restart at
     /// a time is always allowed, so that dead hosts cannot block a rollout.
     fn open(&mut self, id: usize, turn: &mut Decisions) {
+        if self.is_halted {
+            return self.close(id, "not restarted, because the run has done harm on another host", turn);
+        }
         let limit = &self.graph.windows[id];
         let failures = self.windows[id].failures;
         if failures > limit.max_failures {

@@ -63,6 +63,9 @@ pub enum HostError {
     /// A multi-step procedure, such as draining an agent, stopped before it was complete.
     #[error("{}", .0.without_help())]
     Stopped(Explanation),
+    /// Something that ran before the host's first run does not run any more. No further host is restarted.
+    #[error("{}", .0.without_help())]
+    Harmed(Explanation),
     /// The host rolled back changes because no new connection confirmed them.
     #[error(
         "the tool did not confirm the changes over a new SSH connection within {within}, so the host \
@@ -134,7 +137,7 @@ impl Explain for HostError {
                      command again."
                 ))
                 .with_page("docs/troubleshooting.md#a-service-does-not-become-healthy"),
-            Self::Stopped(explanation) => explanation.clone(),
+            Self::Stopped(explanation) | Self::Harmed(explanation) => explanation.clone(),
             Self::Undone { .. } => error.with_help(
                 "Fix the change that blocks access to the host, and run the command again. If the steps \
                  only took too long, raise `[rollout] confirm_within`.",

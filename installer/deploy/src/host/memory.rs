@@ -5,7 +5,7 @@ use std::ops::{Deref, DerefMut};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-pub use planner::memory::{Inputs, MemoryFile, MemoryHost};
+pub use planner::memory::{Inputs, MemoryContainer, MemoryFile, MemoryHost};
 
 use super::error::Tail;
 use super::{Connect, Host, HostError, StepFailed};
@@ -201,6 +201,11 @@ impl Host for MemorySession<'_> {
             return Err(TransportError::broken("connection lost").into());
         }
         machine.asked.extend_from_slice(questions);
+        if let [question] = questions
+            && let Some(answer) = machine.workload.answer(question)
+        {
+            return Ok(vec![answer]);
+        }
         let is_removed =
             |text: &String| Record::read(text).is_ok_and(|record| questions.contains(&record.remove()));
         machine.unfinished.retain(|text| !is_removed(text));

@@ -26,6 +26,7 @@ impl Mission for Converge<'_> {
             can_be_taken_back: true,
             finishes_interrupted_runs: true,
             tests_task_paths: true,
+            watches_first_runs: true,
             ..Switches::default()
         }
     }

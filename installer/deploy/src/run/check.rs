@@ -103,6 +103,7 @@ impl Run<'_> {
             false => self.all_or_nothing(findings, operator)?,
         }
         let findings = [
+            self.watch_first_runs(mission)?,
             self.refused_settings()?,
             self.threatened_volumes(mission)?,
             self.killed_tasks(mission)?,
@@ -302,7 +303,7 @@ fn add_headers(questions: &mut Vec<Question>, set: Option<&PackageSet>, verified
 impl HostRun<'_> {
     /// Returns this host's input to the checks. Returns `None` for a host that cannot be checked: it did not respond,
     /// it was excluded from the run, or the repository has no packages for it.
-    fn subject(&self) -> Option<Subject<'_>> {
+    pub(super) fn subject(&self) -> Option<Subject<'_>> {
         let plan = match self.plan.as_ref()? {
             Ok(plan) => Ok(plan),
             Err(CannotPlan::Plan(error)) => Err(error),

@@ -9,7 +9,7 @@ use model::{HostName, RoleName, UnitName};
 
 use super::{Mission, RunOptions, Target};
 use crate::event::{Event, Events, HostReport, Outcome};
-use crate::execute::{Executed, HostTask, TaskState};
+use crate::execute::{Executed, HostTask, TaskState, Watch};
 use crate::host::{Host, HostError};
 use config::desired::{DesiredHost, ManagedUnit};
 use config::receipt::Receipt;
@@ -62,6 +62,8 @@ pub struct HostRun<'a> {
     pub(super) stops_early: Option<String>,
     /// The tasks that the host's drain does not move to other agents.
     pub(super) outage: apps::Outage,
+    /// Set if the run compares the host with its state before its first run.
+    pub(super) watch: Option<Watch>,
 }
 
 pub struct ConnectedHost<'a> {
@@ -136,6 +138,7 @@ impl<'a> HostRun<'a> {
             unknown: Vec::new(),
             stops_early: None,
             outage: apps::Outage::default(),
+            watch: None,
         }
     }
 
@@ -365,7 +368,7 @@ impl<'a> HostRun<'a> {
         let needed = installed.chain(mirrored).collect();
         let host = self.connection.as_mut().ok()?.host.as_mut();
         self.executed = Executed::default();
-        let state = Mutex::new(TaskState { host, executed: &mut self.executed });
+        let state = Mutex::new(TaskState { host, executed: &mut self.executed, watch: self.watch.as_mut() });
         Some(HostTask { plan, intent, needed, last_wait, state })
     }
 

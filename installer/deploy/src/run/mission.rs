@@ -65,6 +65,8 @@ pub struct Switches {
     pub takes_uploaded: bool,
     /// Whether the run tests the network of tasks on new agents, and on those whose firewall it changes.
     pub tests_task_paths: bool,
+    /// Whether the first run on a used host proves that it has harmed nothing.
+    pub watches_first_runs: bool,
 }
 
 impl Default for Switches {
@@ -79,6 +81,7 @@ impl Default for Switches {
             can_be_strict: false,
             takes_uploaded: false,
             tests_task_paths: false,
+            watches_first_runs: false,
         }
     }
 }

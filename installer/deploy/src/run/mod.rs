@@ -7,6 +7,7 @@ mod backup;
 mod check;
 mod confirm;
 mod error;
+mod first_run;
 mod gather;
 mod guards;
 mod host_run;
@@ -17,6 +18,7 @@ mod left_hosts;
 mod locks;
 mod mission;
 mod order;
+mod outages;
 mod policy;
 mod takeover;
 mod task_path;
@@ -180,6 +182,7 @@ impl<'a> Run<'a> {
                 }
                 self.execute(mission)?;
                 self.remove_own_records()?;
+                self.compare_first_runs(operator)?;
                 self.test_new_task_paths(mission, operator)?;
                 self.confirm(mission)?;
                 self.await_drained_tasks()?;
@@ -269,6 +272,7 @@ impl<'a> Run<'a> {
             self.defer_leaving();
         }
         self.decide_left_hosts();
+        self.plan_outages(mission);
     }
 
     /// Refuses the run if no host could be planned and the package repository is missing packages. That is an operator

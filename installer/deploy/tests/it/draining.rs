@@ -123,7 +123,11 @@ fn only_a_restart_that_would_end_tasks_moves_them_first() {
     bench.forget_what_was_done();
     let done = bench.apply(&files(&[(0, 1), (1, 1)]), &packages);
     let step = done.plans[0].steps.iter().find(|step| step.action.to_string().starts_with("move")).unwrap();
-    assert_eq!(step.reason, "mesos.service is restarted, which kills tasks: web.1");
+    assert_eq!(
+        step.reason,
+        "mesos.service is restarted, which kills tasks: web.1; replacement tasks can land on agents whose turn \
+         is still to come, and restart again"
+    );
     for host in bench.hosts.all() {
         assert_eq!(
             host.done,

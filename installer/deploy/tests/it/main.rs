@@ -10,10 +10,12 @@
 mod bench;
 mod checks;
 mod component;
+mod containers;
 mod discover;
 mod docker_restarts;
 mod draining;
 mod firewall;
+mod first_run;
 mod guard;
 mod hold;
 mod idempotence;

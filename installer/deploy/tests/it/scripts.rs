@@ -1,6 +1,7 @@
 //! The scripts that change a host, run on this machine in separate folders: against an unprivileged user,
 //! a full disk, a lost connection.
 
+mod containers;
 mod mounts;
 
 use std::fs::Permissions;

@@ -2,9 +2,9 @@
 
 use super::Command::{self, Apply, Reboot, Reset, Restore, Rollback, Status, Verify};
 use super::{
-    Check, Input, Problem, architecture, clock, data_space, downgrade, etcd_upgrade, firewall, flags,
-    frameworks, host, identity, images, left_out, membership, mounts, moved_data, other_clusters, peers,
-    policy, ports, protections, remaining, requirements, restore, running_apps, secrets, security,
+    Check, Input, Problem, architecture, clock, containers, data_space, downgrade, etcd_upgrade, firewall,
+    flags, frameworks, host, identity, images, left_out, membership, mounts, moved_data, other_clusters,
+    peers, policy, ports, protections, remaining, requirements, restore, running_apps, secrets, security,
     source_address, tls, transaction, unit_files, update, work_dir,
 };
 use facts::finding::{Finding, Level};
@@ -561,6 +561,29 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         level: Level::Excluded,
         commands: &[Apply],
         judge: Judge::Answers(left_out::needed_services),
+    },
+    BuiltIn {
+        name: "containers",
+        about: "Docker's restart deletes no container for good, and stops none that serves an `[external.*]` \
+             endpoint (with `live-restore`, containers keep running)",
+        looks_at: "the containers outside Mesos, their ports, and the units that run them",
+        why: "a container with `--rm` cannot be started again, and the cluster needs its external services \
+             during the run",
+        remedy: "run the container without `--rm` or from a unit, or move the service to another host",
+        level: Level::Excluded,
+        commands: &[Apply, Restore, Rollback, Reset],
+        judge: Judge::Facts(containers::containers),
+    },
+    BuiltIn {
+        name: super::FIRST_RUN,
+        about: "after the first run on a host that was in use, its agent has the same ID and its containers run, \
+             unless the plan announced otherwise (a missing port is only a warning)",
+        looks_at: "the agent's ID, the containers and the listening ports, before and after the host's steps",
+        why: "a fault that no other check foresees must not reach further hosts",
+        remedy: "start the containers again; accept a changed ID by skipping the check for that host",
+        level: Level::Failed,
+        commands: &[Apply],
+        judge: Judge::Engine,
     },
     BuiltIn {
         name: "bgp-peers",

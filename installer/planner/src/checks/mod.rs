@@ -13,6 +13,7 @@ mod built_in;
 mod clock;
 mod command;
 mod competing;
+mod containers;
 mod data_space;
 mod downgrade;
 mod etcd_upgrade;
@@ -49,6 +50,7 @@ mod update;
 mod work_dir;
 
 pub use command::Command;
+pub use containers::external_servers;
 pub use mounts::MOUNTS;
 pub use peers::Surroundings;
 pub use reboot::before_reboots;
@@ -68,6 +70,9 @@ use facts::{Answer, Facts, Question};
 use model::diagnostic::{beginning, quantity};
 use model::{HostName, HostPath};
 use repository::PackageSet;
+
+/// The name of the check that compares a host with its state before its first run.
+pub const FIRST_RUN: &str = "first-run";
 
 /// The name under which unreadable settings are reported.
 pub const UNKNOWN: &str = "unknown";

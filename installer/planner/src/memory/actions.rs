@@ -1,10 +1,11 @@
 //! The effect of each action on an in-memory host.
 
 use facts::InstalledPackage;
+use facts::running::Program;
 use model::UnitName;
 
 use super::{MemoryError, MemoryFile, MemoryHost};
-use crate::plan::{Action, PackageChange, Payload, WriteFile, cached_name};
+use crate::plan::{Action, PackageChange, Payload, Restart, WriteFile, cached_name};
 
 impl MemoryHost {
     pub fn perform(&mut self, action: &Action) -> Result<(), MemoryError> {
@@ -72,7 +73,9 @@ impl MemoryHost {
             Action::Drain(drain) => self.drain(&drain.unit),
             Action::Reboot(_) => self.reboot(),
             Action::Start(start) => self.start(&start.unit),
-            Action::Restart(restart) => self.start(&restart.unit),
+            Action::Restart(restart) => self.restart(restart),
+            Action::StartContainers(_) if self.workload.start_containers() => {}
+            Action::StartContainers(_) => return Err("a container does not start".into()),
             Action::Stop(stop) => {
                 self.stop(&stop.unit);
                 if stop.cleans_up() {
@@ -88,6 +91,18 @@ impl MemoryHost {
             Action::Reconcile(_) | Action::RunCommand(_) => {}
         }
         Ok(())
+    }
+
+    fn restart(&mut self, restart: &Restart) {
+        let workload = &mut self.workload;
+        match Program::of_unit(restart.unit.as_str()) {
+            Some(Program::Docker) => workload.restart_docker(restart.left_containers.as_deref()),
+            Some(Program::MesosAgent) => {
+                workload.agent_id = workload.next_agent_id.take().or(workload.agent_id.take())
+            }
+            _ => {}
+        }
+        self.start(&restart.unit);
     }
 
     fn mark(&mut self, restarts: &Payload<[UnitName]>) {
@@ -128,6 +143,7 @@ impl MemoryHost {
         self.originals.clear();
         self.records.clear();
         self.pending.clear();
+        self.workload.baseline = None;
     }
 
     fn confirm(&mut self) -> Result<(), MemoryError> {

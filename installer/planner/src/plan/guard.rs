@@ -121,6 +121,7 @@ fn replaced(action: &Action) -> Option<Kept> {
         | Action::Start(_)
         | Action::Restart(_)
         | Action::Stop(_)
+        | Action::StartContainers(_)
         | Action::AwaitHealthy(_) => return None,
     };
     CONNECTIVITY_PATHS.iter().any(|place| path.as_str().starts_with(place)).then(|| Kept::File(path.clone()))

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::tasks::{changed, is_drained, restarts};
+use super::tasks::{changed, changes_agent, is_drained, restarts};
 use super::{Action, HostPlan, ReturningAgent, stops};
 use config::desired::{DesiredHost, ManagedUnit};
 use config::inventory::Drain;
@@ -51,6 +51,23 @@ impl Interruption {
             restarts_agent,
             containers,
         })
+    }
+
+    /// Whether the plan gives the agent another ID.
+    pub(crate) fn changes_agent_id(
+        plan: &HostPlan,
+        cluster: &Cluster,
+        desired: &DesiredHost,
+        facts: &Facts,
+    ) -> bool {
+        // Whether an agent leaves is decided only when its drain is due.
+        let may_leave =
+            plan.steps.iter().any(|step| matches!(&step.action, Action::Drain(drain) if !drain.in_place));
+        let stays_stopped = desired.left.iter().any(|unit| unit.tasks.is_some());
+        may_leave
+            || stays_stopped
+            || changes_agent(plan, desired)
+            || Self::of(plan, cluster, desired, facts).is_some_and(|it| it.kills_all)
     }
 
     pub(crate) fn kills(&self, executor: &str, is_checkpointed: bool) -> bool {

@@ -6,6 +6,7 @@
 mod actions;
 mod admission;
 mod cleanup;
+pub mod containers;
 mod defer;
 mod deletion;
 mod diff;
@@ -20,6 +21,7 @@ mod inert;
 mod interruption;
 mod irreversible;
 mod keys;
+mod outages;
 mod packages;
 mod peers;
 pub(crate) mod policy;
@@ -42,8 +44,8 @@ pub use actions::{
     Action, ActionKind, Arm, AwaitHealthy, Batch, CONFIRM_SCRIPT, Confirm, Disable, Drain, Enable,
     FileChange, Forget, Hold, ImportKey, Invocation, Kept, ManualStep, PackageChange, Packages, Payload,
     Publish, PurgeData, Reboot, Reload, ReloadSystemd, Remote, RemoveBlock, RemoveFile, RemoveKey, Restart,
-    RestoreFile, RunCommand, ScriptRecord, Set, SetPolicy, SetSystem, Sign, Start, Stop, Transfer,
-    UnsetSystem, Upload, WriteBlock, WriteFile, cached_name,
+    RestoreFile, RunCommand, ScriptRecord, Set, SetPolicy, SetSystem, Sign, Start, StartContainers, Stop,
+    Transfer, UnsetSystem, Upload, WriteBlock, WriteFile, cached_name,
 };
 pub use actions::{LoadData, MarkRestore, Reconcile, RoleData, SaveData, SendData, SetAside};
 pub use admission::with_admission;
@@ -53,6 +55,7 @@ pub use drift::drift;
 pub use error::PlanError;
 pub use guard::with_guard;
 pub use irreversible::{irreversible, not_restored};
+pub use outages::with_outages;
 pub use packages::{verify_packages, with_required};
 pub use peers::with_peers;
 pub use preview::preview;
@@ -66,8 +69,8 @@ pub use unknown::take_unknown;
 pub use update::with_update;
 
 pub(crate) use {
-    interruption::Interruption, site_files::to_set_aside, step::stops, system::owned as owned_settings,
-    tasks::restarts,
+    interruption::Interruption, outages::outages, site_files::to_set_aside, step::stops,
+    system::owned as owned_settings, tasks::restarts,
 };
 
 use config::desired::{DesiredHost, ManagedUnit};

@@ -64,6 +64,11 @@ impl HostPlan {
         last.unwrap_or(false)
     }
 
+    /// Whether the plan moves the host's tasks away, or ensures that they run elsewhere too.
+    pub fn drains(&self) -> bool {
+        self.steps.iter().any(|step| matches!(step.action, Action::Drain(_)))
+    }
+
     /// The number of steps that change the host.
     pub fn changes(&self) -> usize {
         self.steps.iter().filter(|step| step.action.changes_host()).count()

@@ -204,7 +204,7 @@ impl Host for Session<'_> {
             Question::Script(script) if script.contains("resources.info") => {
                 Some(Answer::Bytes(b"0\n".to_vec()))
             }
-            _ => None,
+            question => planner::memory::MemoryWorkload::default().answer(question),
         };
         Ok(questions.iter().map(|question| answer(question).unwrap_or(Answer::Nothing)).collect())
     }

@@ -39,6 +39,7 @@ mod set_aside;
 mod set_policy;
 mod set_system;
 mod start;
+mod start_containers;
 mod stop;
 mod unset_system;
 mod upload;
@@ -80,6 +81,8 @@ pub use set_aside::SetAside;
 pub use set_policy::SetPolicy;
 pub use set_system::SetSystem;
 pub use start::Start;
+pub use start_containers::StartContainers;
+pub(super) use start_containers::noting as noting_containers;
 pub use stop::Stop;
 pub use unset_system::UnsetSystem;
 pub use upload::{Upload, cached_name};
@@ -172,6 +175,8 @@ pub enum Action {
     Start(Start),
     /// Restarts a running unit after a change of a file or package that it uses.
     Restart(Restart),
+    /// Ensures that the containers which a restart of Docker has stopped run again.
+    StartContainers(StartContainers),
     /// Stops and disables a unit that an earlier run installed and that the inventory no longer requires.
     Stop(Stop),
     /// Waits until a unit is healthy.
@@ -299,6 +304,7 @@ macro_rules! kind {
             Action::Reboot($kind) => $kind,
             Action::Start($kind) => $kind,
             Action::Restart($kind) => $kind,
+            Action::StartContainers($kind) => $kind,
             Action::Stop($kind) => $kind,
             Action::AwaitHealthy($kind) => $kind,
         }

@@ -365,3 +365,27 @@ fn zookeepers_data_in_tmp_is_refused_with_the_steps_to_move_it() {
     let found = planned_on(&in_tmp, &[], |_| {}, |input| problems(input, "takeover"));
     assert!(found.starts_with("Failed") && found.contains(steps), "{found}");
 }
+
+#[test]
+fn the_sites_docker_restarts_only_if_a_setting_changes() {
+    let restarts = |edits: Edits<'_>| {
+        let has_package = |facts: &mut Facts| {
+            let nevra = "docker-ce-20.10.24-3.x86_64".parse().unwrap();
+            let package = facts::InstalledPackage { nevra, header_sha1: String::new() };
+            facts.packages.insert("docker-ce".parse().unwrap(), package);
+        };
+        planned(edits, has_package, |input| {
+            let outages = Overview::of(input).unwrap().outages;
+            assert!(
+                outages.keys().any(|outage| outage.starts_with("Mesos-DNS has no task names")),
+                "{outages:?}"
+            );
+            assert!(outages.keys().any(|outage| outage.ends_with("until Calico is back")), "{outages:?}");
+            let plans = input.hosts.iter().map(|subject| subject.plan.unwrap());
+            plans.filter(|plan| plan.restarts().any(|unit| unit.as_str() == "docker.service")).count()
+        })
+    };
+    assert_eq!(restarts(&[]), 0);
+    assert_eq!(restarts(&[("[vars]", "[vars]\ndocker_log_max_size = \"10m\"")]), 3);
+    assert_eq!(restarts(&[("[vars]", "[vars]\ndocker_config.debug = true")]), 3);
+}

@@ -1,0 +1,84 @@
+//! Proves that the first run on a used host has harmed nothing.
+
+use std::time::Duration;
+
+use super::{HostRun, Mission, Operator, Run, RunError};
+use crate::event::Event;
+use crate::execute::watch::{self, COMPARISON, Watch};
+use facts::finding::{Finding, Level};
+use model::diagnostic::{Explain as _, beginning};
+use planner::baseline::{Announced, Stage, is_first_run};
+use planner::checks::FIRST_RUN;
+
+impl Run<'_> {
+    /// Decides which hosts to compare. Returns the harm that an earlier run has left on them, which must not be passed
+    /// over while further hosts restart.
+    pub(super) fn watch_first_runs(&mut self, mission: &dyn Mission) -> Result<Vec<Finding>, RunError> {
+        if !mission.switches().watches_first_runs {
+            return Ok(Vec::new());
+        }
+        let (cluster, is_skipped) = (self.options.cluster, self.skips(FIRST_RUN));
+        for host in &mut self.hosts {
+            host.watch = host.subject().filter(|_| host.target.is_some()).and_then(|subject| {
+                // Without a receipt, the run that stored the baseline has changed nothing.
+                let is_noted = subject.facts.has_baseline && subject.facts.receipt.is_some();
+                let begins = is_first_run(subject.facts) && subject.plan.ok()?.changes() > 0;
+                let host = subject.host.name.clone();
+                (is_noted || begins).then(|| Watch {
+                    host,
+                    announced: Announced::of(cluster, &subject),
+                    is_noted,
+                    is_skipped,
+                })
+            });
+        }
+        if !self.hosts.iter().any(HostRun::is_noted) {
+            return Ok(Vec::new());
+        }
+        let findings = self.on_all(|host| {
+            let watch = host.watch.as_ref().filter(|watch| watch.is_noted)?;
+            let connection = host.connection.as_mut().ok()?.host.as_mut();
+            let compared = watch::compare(connection, Stage::Underway, Duration::ZERO);
+            let why = watch.verdict(&compared.ok()?).err()?.explanation();
+            Some(Finding::explained(
+                FIRST_RUN,
+                Some(&watch.host),
+                Level::Failed,
+                why.prefixed("after an earlier run, "),
+            ))
+        })?;
+        Ok(findings.into_iter().flatten().collect())
+    }
+
+    /// Compares each watched host whose steps are complete. The others keep their baselines for the next run.
+    pub(super) fn compare_first_runs(&mut self, operator: &impl Operator) -> Result<(), RunError> {
+        if !self.hosts.iter().any(HostRun::is_noted) {
+            return Ok(());
+        }
+        let cancel = self.options.cancel;
+        let findings = self.on_all(|host| {
+            let watch = host.watch.as_mut().filter(|watch| watch.is_noted && host.executed.is_done())?;
+            let connected = host.connection.as_mut().ok()?;
+            let finished = watch.finish(connected.host.as_mut(), cancel);
+            let warnings =
+                finished.map_err(|error| host.executed.failed = Some((COMPARISON.to_owned(), error))).ok()?;
+            connected.facts.has_baseline = false;
+            (!warnings.is_empty()).then(|| {
+                Finding::new(FIRST_RUN, Some(&watch.host), Level::Warned, beginning(warnings.join("; ")))
+                    .with_remedy(
+                        "This ran before the host's first run. If you still need it, start it again.",
+                    )
+            })
+        })?;
+        let findings: Vec<Finding> = findings.into_iter().flatten().collect();
+        findings.iter().for_each(|finding| self.events().send(Event::Check(finding.clone())));
+        operator.warned(&findings);
+        Ok(())
+    }
+}
+
+impl HostRun<'_> {
+    fn is_noted(&self) -> bool {
+        self.watch.as_ref().is_some_and(|watch| watch.is_noted)
+    }
+}
