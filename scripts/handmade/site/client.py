@@ -2,6 +2,7 @@
 """The client of the site's applications, on a master.
 
 launch SECONDS  launches the applications in the JSON list on standard input
+add SECONDS     launches them too, but leaves their instances where they start
 state SECONDS   waits until all instances respond, and prints the tasks, the data and the counts of `watch` as JSON
 watch           sends two requests a second to each application with two instances
 """
@@ -164,16 +165,25 @@ def spread(deadline: float) -> None:
     sys.exit(f"the instances do not run on different agents: {state()}")
 
 
-def launch(deadline: float) -> None:
+def submit(deadline: float) -> None:
     for app in json.load(sys.stdin):
         while not marathon(f"/v2/apps{app['id']}?force=true", "PUT", app):
             if time.monotonic() > deadline:
                 sys.exit(f"Marathon does not accept {app['id']}")
             time.sleep(1)
+
+
+def launch(deadline: float) -> None:
+    submit(deadline)
     spread(deadline)
+
+
+def add(deadline: float) -> None:
+    submit(deadline)
+    print_state(deadline)
 
 
 if sys.argv[1] == "watch":
     watch()
 else:
-    {"launch": launch, "state": print_state}[sys.argv[1]](time.monotonic() + float(sys.argv[2]))
+    {"launch": launch, "add": add, "state": print_state}[sys.argv[1]](time.monotonic() + float(sys.argv[2]))

@@ -24,6 +24,12 @@ fn docker_alone_then_both_containerizers() {
         accepted.map(|c| (format!("V{}", u32::from(c)), format!("{c} {c}a{c}"))).collect();
     lab.set("vars", "calico_node_environment", values.clone());
     docker_alone(&lab);
+    lab.on("agent-1", "systemctl stop docker && systemctl start docker");
+    lab.eventually_on(
+        "agent-1",
+        "Calico after Docker",
+        "systemctl is-active calico && systemctl is-active calico-libnetwork && docker top calico-node",
+    );
     let read = lab.on("agent-1", "docker inspect -f '{{range .Config.Env}}{{println .}}{{end}}' calico-node");
     for (name, value) in values {
         assert!(read.lines().any(|line| line == format!("{name}={value}")), "{value}: {read}");

@@ -17,8 +17,6 @@ const AGENTS: [&str; 2] = ["agent-1", "agent-2"];
 const MASTER_SERVICES: &str =
     "rpm -q mesos marathon mesosphere-zookeeper && systemctl show -p MainPID mesos-master marathon zookeeper";
 
-const AGENT_ID: &str = "basename $(readlink /{tmp,var}/mesos/meta/slaves/latest)";
-
 /// Prints what `reset` must restore on an agent. The Calico units and calicoctl exist only in one form.
 const AGENT_SETUP: &str = r"units='docker.socket docker calico calico-libnetwork'
 systemctl cat $units
@@ -30,14 +28,22 @@ docker info --format '{{.Labels}} {{.ClusterStore}}'";
 #[test]
 fn calico_is_added_beside_mesos_and_removed_again() {
     let site = Site::install("existing-plain", "plain --with reverse-name", 1);
+    site.fixture(&["add", "containers", "disabled-agents", "gathered-application"]);
     let (services, setup) = (site.lab.on("master-1", MASTER_SERVICES), site.on_agents(AGENT_SETUP));
 
     let master = site.lab.address(101);
     site.run(&format!("calico-mesos-install init --import root@{master} --calico-only >first.toml"));
     site.run("calico-mesos-install plan first.toml >plan.txt");
     let plan = fs_err::read_to_string(site.lab.path("plan.txt")).unwrap();
-    for part in ["docker cluster-store", "mesos-agent docker", "Tasks that will restart\n  agent-1: web."] {
-        assert!(plan.contains(part), "{part}: {plan:.3000}");
+    let words = Vec::from_iter(plan.split_whitespace()).join(" ");
+    for part in [
+        "docker cluster-store",
+        "mesos-agent docker",
+        "Tasks that will restart agent-1: gathered.",
+        "so their commands run anew: registry",
+        "restart policies run their commands anew",
+    ] {
+        assert!(words.contains(part), "{part}: {plan:.3000}");
     }
 
     // A takeover would pass its checks too, in spite of Docker's forward policy.
@@ -65,19 +71,27 @@ fn calico_is_added_beside_mesos_and_removed_again() {
     let renaming = site.try_run("calico-mesos-install plan renaming.toml").exit(1);
     renaming.assert_check("hostname", "agent-2", &["ip-2.cloud.test"]);
 
+    site.accept_one_outage_and_keep_a_temporary_container();
+
     site.follow("reset inventory.toml --yes");
+    assert_eq!(site.on_agents("docker ps -qf name=finished"), ["", ""]);
     assert_eq!(site.on_agents(AGENT_SETUP), setup);
     assert_eq!(site.on_agents("find /run/docker -name calico.sock"), ["", ""]);
     assert_eq!(site.lab.on("master-1", MASTER_SERVICES), services);
+
+    site.stop_at_a_container_that_stays_down();
 }
 
 #[test]
 fn one_agent_is_taken_over_and_returned_and_then_the_cluster_is_taken_over_and_secured() {
     let mut site = Site::install("existing-calico", "calico", 1);
+    site.fixture(&["add", "containers"]);
     let setup = site.on_agents(AGENT_SETUP);
     site.follow("101 >inventory.toml");
 
+    let docker = site.lab.started("agent-2", "docker");
     site.follow("apply inventory.toml --limit");
+    assert_eq!(site.lab.started("agent-2", "docker"), docker, "none of its settings changes");
     site.follow("reset inventory.toml --limit");
     assert_eq!(site.on_agents(AGENT_SETUP), setup);
 
@@ -167,7 +181,6 @@ impl Site {
     /// Runs a command that may restart only the Docker tasks in its plan, and then the fixture's `check`.
     #[allow(clippy::print_stdout, reason = "the client's counts are a result of the test")]
     fn change(&self, line: &str, check: &[&str]) {
-        let ids = self.on_agents(AGENT_ID);
         self.fixture(&["mark"]);
         let run = self.run(line);
         let result: Value = serde_json::from_str(&self.fixture(check)).unwrap();
@@ -180,10 +193,41 @@ impl Site {
         };
         for task in result["restarted"].as_array().unwrap() {
             let (short_id, _) = task.as_str().unwrap().split_once('-').unwrap();
-            assert!(short_id.starts_with("web.") || short_id.starts_with("api."), "{task} is not in Docker");
+            let in_docker = ["web.", "api.", "gathered.", "archive."];
+            assert!(in_docker.iter().any(|app| short_id.starts_with(app)), "{task} is not in Docker");
             assert!(announced.contains(short_id), "the plan does not list {task}: {announced}");
         }
-        assert_eq!(self.on_agents(AGENT_ID), ids);
+    }
+
+    /// Restarts the Docker of agent-1, which has a pinned application and at first a container with `--rm`.
+    fn accept_one_outage_and_keep_a_temporary_container(&self) {
+        let apply = "calico-mesos-install apply inventory.toml --yes --limit agent-1";
+        self.fixture(&["add", "temporary-container", "pinned-container"]);
+        self.lab.on("agent-1", "echo '# edited' >>/etc/systemd/system/docker.service.d/calico-mesos.conf");
+        let refusal = |text: &str| {
+            let run = self.try_run(apply).exit(4);
+            assert!(run.events.iter().any(|event| event.to_string().contains(text)), "{run}");
+        };
+        refusal("would delete the container temporary");
+        self.lab.on("agent-1", "docker stop temporary");
+        refusal("pass `--allow-downtime /archive`");
+        self.change(&format!("{apply} --allow-downtime archive"), &["check"]);
+    }
+
+    /// With `docker start` switched off, the first run itself must notice that a container stays down.
+    fn stop_at_a_container_that_stays_down(&self) {
+        self.on_agents("sed -i '2i [ \"$3\" != start ] || exit 0' /usr/local/bin/docker");
+        let apply = "calico-mesos-install apply inventory.toml --yes --no-drain";
+        let harm = "the container registry has not run since Docker's restart";
+        let run = self.try_run(apply).exit(1);
+        assert!(
+            run.totals()[2] == 1 && run.events.iter().any(|event| event.to_string().contains(harm)),
+            "{run}"
+        );
+        let mut counts = self.on_agents("docker ps -qf name=registry | wc -l");
+        counts.sort();
+        assert_eq!(counts, ["0", "1"], "the other agent is not restarted");
+        assert!(self.try_run(apply).exit(4).events.iter().any(|event| event.to_string().contains(harm)));
     }
 
     fn take_over(&self) {
@@ -219,15 +263,15 @@ impl Site {
             fs_err::read_to_string(self.lab.path("inventory.toml")).unwrap().parse().unwrap();
         self.lab.set("tls", "mode", "generate");
         // With the real programs, tasks on Calico networks can be unreachable for some seconds.
-        self.change(apply, &["check", "--allow-outages"]);
+        self.change(apply, &["check", "--allow-outages", "--expect", "gets 200"]);
 
         let options = self.lab.inventory["vars"]["marathon_options"].as_table_mut().unwrap();
         options.remove("mesos_authentication_principal").unwrap();
         self.lab.set("access", "secrets", "secrets.toml");
         self.lab.set("vars", "mesos_authentication", "accepted");
-        self.change(apply, &["check"]);
+        self.change(apply, &["check", "--expect", "gets 200"]);
         self.lab.unset("vars", "mesos_authentication");
-        self.change(apply, &["check"]);
+        self.change(apply, &["check", "--expect", "gets 200"]);
 
         self.lab.set("access", "firewall", "nftables");
         self.change(apply, &["check"]);
