@@ -3,7 +3,9 @@
 if systemctl is-active -q docker.service; then
     docker ps --format 'container {{.Names}} runs' | grep -vE ' mesos-.*-[0-9a-f]{12}'
 fi
-systemctl list-units --type=service --state=running --plain --no-legend | awk '$1 !~ /^(systemd-|user@|site-client)/ { print "unit", $1, "runs" }'
+# The stub runs each executor as a unit.
+systemctl list-units --type=service --state=running --plain --no-legend |
+    awk '$1 !~ /^(systemd-|user@|site-client|mesos-[0-9a-f]+-)/ { print "unit", $1, "runs" }'
 # Tasks get the ports from 30000 on, and only ZooKeeper's leader listens on 2888.
 ss -ltnH | awk '{ sub(/.*:/, "", $4) } $4 + 0 < 30000 && $4 != 2888 { print "port", $4, "is open" }'
 if systemctl is-active -q mesos-slave; then
