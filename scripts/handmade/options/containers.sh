@@ -5,7 +5,9 @@ serve=(busybox sh -c 'trap exit TERM; httpd -f -h / & wait')
 docker run -d --name registry -p 5000:80 "${serve[@]}"
 docker run -d --name monitor --restart always "${serve[@]}"
 docker run --name finished busybox sh -c :
-if docker network inspect backend &>/dev/null; then docker run -d --name cache --net backend --restart unless-stopped "${serve[@]}"; fi
+if docker network inspect backend &>/dev/null; then
+    docker run -d --name "cache-$HOSTNAME" --net backend --restart unless-stopped "${serve[@]}"
+fi
 cat >/etc/systemd/system/site-proxy.service <<'END'
 [Unit]
 Requires=docker.service
