@@ -5,7 +5,8 @@
 unit_runs() {
     local end=$'\n' units=${UNITS-} before
     main_pid=''
-    [[ $end$units$end == *"${end}Id=$1$end"* ]] || units=$(exec systemctl show -p Id,MainPID -- "$1")
+    [[ $end$units$end == *"${end}Id=$1$end"* ]] || units=$(exec systemctl show -p Id,MainPID -- "$1") ||
+        [[ $units == *Id=* ]] || no_answer "systemd does not report the state of $1" || return
     # A unit's properties come in any order, followed by an empty line.
     units=$end$end$units$end$end
     before=${units%%"Id=$1$end"*}

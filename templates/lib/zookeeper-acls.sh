@@ -10,5 +10,7 @@ hand_over_znodes() (
     if [ ! -e $folder/zookeeper ]; then
         written_before 'zk://[^/@ ]+:[^/@ ]+@' | sed 's|^zk://||; s/@$//' | sort -u >$folder/new && mv $folder/new $folder/zookeeper || exit
     fi
-    /usr/local/libexec/calico-mesos-install/zookeeper-rights "$2" && echo "$wanted" >"$folder/$1" && sync "$folder"/* "$folder"
+    /usr/local/libexec/calico-mesos-install/zookeeper-rights "$2" && echo "$wanted" >"$folder/$1" || exit
+    # The `sync` of Enterprise Linux 7 would flush every disk.
+    for synced in "$folder"/* "$folder"; do dd if=/dev/null conv=fsync status=none 1<"$synced" || exit; done
 )

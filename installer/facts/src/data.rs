@@ -23,7 +23,9 @@ case $known in *'"format": 1,'* | *'"version": "0.1.0"'*) records=$(grep -ls '^{
 for folder in {}; do
     [ -z "$records" ] || ! grep -qsF -e "=$folder\n" -e "\"$folder\n" $records || printf '+%s:' "$folder"
     case $known in *"\"$folder\": "*) continue ;; esac
-    [ -z "$(find -H "$folder" -name lost+found -prune -o ! -type d -print -quit 2>/dev/null)" ] || printf '%s:' "$folder"
+    [ -e "$folder" ] || continue
+    # What cannot be read may be data.
+    entry=$(exec find -H "$folder" -name lost+found -prune -o ! -type d -print -quit 2>/dev/null) && [ -z "$entry" ] || printf '%s:' "$folder"
 done"##,
         quoted?.join(" ")
     );
@@ -74,6 +76,9 @@ mod tests {
         }
         fs_err::write(disk.path().join("lost+found/#12"), "").unwrap();
         assert!(is_empty());
+        let failing = format!("exec() {{ return 1; }}\n{script}");
+        let unreadable = std::process::Command::new("bash").args(["-c", &failing]).output().unwrap();
+        assert!(!unreadable.stdout.is_empty(), "a directory that cannot be read may have data");
         fs_err::write(disk.path().join("log/1"), "").unwrap();
         assert!(!is_empty());
     }

@@ -63,6 +63,14 @@ flush() {
     records=''
 }
 
+# survived PROGRAM: exits if the last command was killed, since its incomplete output would make things look absent. Other failures
+# mean that something is absent; the check `programs` reports a missing program.
+survived() {
+    set -- "$1" $?
+    [ "$2" -le 128 ] || [ "$2" -gt 192 ] || fail "$1 was killed by signal $(($2 - 128))"
+    return "$2"
+}
+
 # unfinished: reports temporary changes that have not been undone, and whether a run is in progress.
 unfinished() {
     set +f
@@ -153,34 +161,47 @@ done
 # to read.
 regular='' digests=''
 [ -z "$all_file" ] || regular=$(exec find $all_file -maxdepth 0 -type f -size -16384k 2>/dev/null)
+survived find
 [ -z "$regular" ] || digests=$(exec timeout 60 sha256sum -- $regular 2>/dev/null)
-[ $? -ne 124 ] || { echo 'reading the managed files timed out after 60s: check the disk' >&2; exit 1; }
+survived sha256sum
+[ $? -ne 124 ] || fail 'reading the managed files timed out after 60s: check the disk'
 
 # Convert the output of other programs to records. An unreadable rpm database must not look like an empty one.
 flush
 [ "$extent$all_file$all_package" = only ] || {
+    # With no input at all, sed would succeed.
+    echo
     if [ "$extent" = all ]; then
         # The percentage column separates the two paths, which can contain spaces.
         df -k --output=avail,size,iavail,itotal,file,pcent,target \
             / /etc /usr /var /var/cache /var/lib /var/log "$cache" "$state" $all_block $all_data
+        survived df 2>&3
         ip -o addr show
+        survived ip 2>&3
         # The receipt determines what is stopped and deleted, so only root may be able to change it.
         [ ! -d "$state" ] || stat -Lc "above$tab%u$tab%a$tab%n" -- "$state/receipt.json" "$state" /var/lib /var /
+        survived stat 2>&3
         (set +f && exec stat -c "cached$tab%F$tab%s$tab%n" -- "$cache"/*)
     fi
     [ -z "$all_file" ] || stat -c "stat$tab%F$tab%a$tab%U$tab%G$tab%n" -- $all_file
+    survived stat 2>&3
     package='package\t%{NAME}\t%{EPOCHNUM}\t%{VERSION}\t%{RELEASE}\t%{ARCH}\t%{SHA1HEADER}\n'
     requires='[requires\t%{=NAME}\t%{REQUIRENAME}\t%{REQUIREFLAGS:depflags}\t%{REQUIREVERSION}\n]'
     contents='package-contents\t%{NAME}\t[%{FILEDIGESTS}]\n'
     [ -z "$all_package" ] || rpm -q --qf "$package$contents$requires" $all_package 2>&1
+    # rpm's status is the number of packages that are not installed.
+    status=$? && set -- $all_package
+    [ $status -le $# ] || { (exit $status); survived rpm 2>&3; }
     [ -z "$digests" ] || printf 'digest\t%s\n' $digests
-} 2>/dev/null | sed -n -e '/^\(above\|stat\|package\|package-contents\)\t/{p;d}' \
+    echo complete
+} 3>&2 2>/dev/null | sed -n -e '${/^complete$/!q1}' \
+    -e '/^\(above\|stat\|package\|package-contents\)\t/{p;d}' \
     -e '/^requires\t/{s/\t *= *\t/\t/p;d}' \
     -e '/^digest\t/{s/  /\t/p;d}' \
     -e '/^cached\t/{s/\tregular[a-z ]*\t/\t/;T;s|/.*/||p;d}' \
     -e 's|^ *\([0-9]\+\) \+\([0-9]\+\) \+\([0-9-]\+\) \+\([0-9-]\+\) \(/[ -~]*\) [0-9]\+% \(/[ -~]*\)$|free\t\1\t\6\nspace\t\1\t\2\t\3\t\4\t\5|p' \
     -e 's/^[0-9]*: \([!-~]*\)  *inet6\{0,1\} \([!-~]*\) .*/network\t\1\t\2/p' \
-    -e 's/^error: /fault\t/p'
+    -e 's/^error: /fault\t/p' || exit
 
 # Return the requested files that differ. Both lists have the same order, but missing files have no digest.
 small=''

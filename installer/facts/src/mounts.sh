@@ -24,11 +24,12 @@ declared_mounts() {
 # mounts DIRECTORY…: adds `mount DIRECTORY MOUNT-POINT STATE` for each mount at or above a directory, and for each declared one below it.
 mounts() {
     # Each line has the mount's root within its file system, and its mount point.
-    table=$(exec cut -d ' ' -f 4,5 --output-delimiter="$tab" /proc/self/mountinfo) || return 0
+    table=$(exec cut -d ' ' -f 4,5 --output-delimiter="$tab" /proc/self/mountinfo) || survived cut || return 0
     case $table in *\\040*) table=$(printf %s "$table" | sed 's/\\040/ /g') ;; esac
     table=$newline$table$newline
     declared_mounts
-    for real in $(exec realpath -m -- "$@"); do
+    reals=$(exec realpath -m -- "$@") || survived realpath
+    for real in $reals; do
         point=$real
         while [ -n "$point" ]; do
             case $table in

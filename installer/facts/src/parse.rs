@@ -422,6 +422,35 @@ mod tests {
         }
     }
 
+    #[test]
+    fn a_killed_program_does_not_make_things_absent() {
+        let query = FactsQuery {
+            packages: vec!["mesos".parse().unwrap()],
+            files: BTreeMap::from([("/etc/passwd".parse().unwrap(), None)]),
+            data: vec!["/var/lib/etcd".parse().unwrap()],
+            with_receipt: true,
+            ..FactsQuery::default()
+        };
+        for program in ["find", "sha256sum", "df", "ip", "stat", "rpm", "cut", "realpath"] {
+            let error = ask_with(&query, &[(program, "kill -KILL $$")]).unwrap_err();
+            assert!(error.ends_with(&format!("{program} was killed by signal 9\n")), "{error}");
+        }
+        let absent = ask_with(&query, &[("rpm", "echo package mesos is not installed; exit 1")]).unwrap();
+        assert!(absent.packages.is_empty() && absent.files.contains_key("/etc/passwd"));
+    }
+
+    #[test]
+    fn a_fact_whose_program_is_missing_is_unknown_but_blocks_nothing() {
+        let script = "exec no-such-python -c pass".into();
+        let fact = HostFact { name: "reserved".parse().unwrap(), script, kind: FactKind::Text };
+        let facts = ask_this_machine(&FactsQuery { facts: vec![fact.clone()], ..FactsQuery::default() });
+        assert_eq!(
+            facts.needs_program(&fact.name).unwrap(),
+            "the fact `reserved` is unknown: the script that reads the value needs no-such-python, which is not installed"
+        );
+        assert_eq!(facts.unknown(&fact.name), None);
+    }
+
     fn setting(name: &str, read: &str) -> Setting {
         Setting {
             name: name.parse().unwrap(),

@@ -254,6 +254,7 @@ mod tests {
         receipt.files = [&file, &other].map(|path| (path.clone(), Digest::of(path.as_str()))).into();
         receipt.units = vec!["mesos-slave.service".parse().unwrap(), "etcd.service".parse().unwrap()];
         receipt.readers.insert(file.clone(), receipt.units.clone());
+        receipt.units.push(r"srv-a\x2db.mount".parse().unwrap());
         receipt.found.insert("docker".parse().unwrap(), true);
         receipt.settings.insert("ip-pool".parse().unwrap(), "192.168.0.0/16 - of /x".to_owned());
         receipt.blocks.push(block);
@@ -269,7 +270,7 @@ mod tests {
         let output =
             std::process::Command::new("sh").arg("-c").arg(script).arg(written.path()).output().unwrap();
         let entries = String::from_utf8(output.stdout).unwrap();
-        insta::assert_snapshot!(entries.replace('\t', " = "), @"
+        insta::assert_snapshot!(entries.replace('\t', " = "), @r"
         block = /etc/hosts
         file = /etc/a b
         file = /etc/c
@@ -278,6 +279,7 @@ mod tests {
         role = etcd
         unit = etcd.service
         unit = mesos-slave.service
+        unit = srv-a\x2db.mount
         ");
     }
 }

@@ -426,6 +426,9 @@ impl Answer {
 
     /// Parses the response to [`Question::Install`]. Returns `None` if the host was not queried.
     pub fn trial(&self) -> Option<Trial> {
+        if let Self::Failed { .. } = self {
+            return Some(Trial { unclear: Some(self.absence_of_script()), ..Trial::default() });
+        }
         self.text().filter(|text| !text.trim().is_empty()).map(|text| trial::read(&text))
     }
 }

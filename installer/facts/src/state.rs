@@ -129,6 +129,8 @@ pub struct Facts {
     /// The names of the facts (values that scripts print on the host) that are unknown. The script either timed out, or
     /// reported that it could not determine the value.
     pub unanswered: BTreeSet<FactName>,
+    /// The facts whose scripts need a program that the host does not have.
+    pub without_program: BTreeSet<FactName>,
     /// Why each fact (a value that a script prints on the host) could not be read. Timeouts are not listed here.
     pub failed_facts: BTreeMap<FactName, String>,
     /// For each setting that could not be read, the reason that its script reported.

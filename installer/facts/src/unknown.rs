@@ -8,16 +8,28 @@ use config::desired::{DesiredHost, HostFact, Setting};
 use config::shell::template_of;
 use model::{FactName, SettingName};
 
+/// The shell's exit status for a program that it cannot find.
+const NOT_FOUND: u8 = 127;
+
 /// Why a script failed: the message that it passed to the shell function `unknown`, or else its template and exit status.
 fn cause(script: &str, status: i32, said: &[u8]) -> String {
     let said: String = String::from_utf8_lossy(said).chars().filter(|c| !c.is_control()).take(300).collect();
     match said.trim() {
         said if status == i32::from(UNKNOWN) && !said.is_empty() => said.to_owned(),
         _ => {
-            let script = template_of(script).unwrap_or("the script that reads the value");
-            format!("{script} exited with status {status}")
+            let template = template_of(script).unwrap_or("the script that reads the value");
+            match status == i32::from(NOT_FOUND) {
+                true => format!("{template} needs {}, which is not installed", program_of(script)),
+                false => format!("{template} exited with status {status}"),
+            }
         }
     }
+}
+
+/// The program that a script ends by executing, if it has one.
+fn program_of(script: &str) -> &str {
+    let executed = script.lines().rev().find_map(|line| line.strip_prefix("exec ")?.split(' ').next());
+    executed.filter(|word| word.starts_with(|c: char| c.is_ascii_alphabetic())).unwrap_or("a program")
 }
 
 impl Facts {
@@ -37,6 +49,8 @@ impl Facts {
         }
         if [TIMED_OUT, UNKNOWN].contains(&status) {
             self.unanswered.insert(fact.name.clone());
+        } else if status == NOT_FOUND {
+            self.without_program.insert(fact.name.clone());
         }
     }
 
@@ -59,6 +73,12 @@ impl Facts {
     /// value. Returns `None` in all other cases.
     pub fn unknown(&self, fact: &FactName) -> Option<String> {
         self.unanswered.contains(fact).then(|| self.describe(fact))
+    }
+
+    /// Returns a message if a fact is unknown because its script needs a program that the host does not have. Unlike
+    /// [`Self::unknown`], this never blocks a run, which may be the one that installs the program.
+    pub fn needs_program(&self, fact: &FactName) -> Option<String> {
+        self.without_program.contains(fact).then(|| self.describe(fact))
     }
 
     /// Returns a message for each unknown fact (a value that a script prints on the host). A fact is unknown if its

@@ -111,6 +111,9 @@ fn judge(input: &Input<'_>, subject: &Subject<'_>, role: &Role, requirement: &Re
 /// would change this host. The exception is a host with unhealthy services, which still gets only a warning: those
 /// services may be why the value is unknown, and the run may repair them.
 fn unanswered(subject: &Subject<'_>, requirement: &Requirement) -> Option<Problem> {
+    if let Some(unknown) = requirement.facts().find_map(|fact| subject.facts.needs_program(&fact.value)) {
+        return Some(subject.warn(unknown, "Install the program on the host, and run the command again."));
+    }
     let unknown = requirement.facts().find_map(|fact| subject.facts.unknown(&fact.value))?;
     let refuses = requirement.level == Severity::Refuse
         && subject.plan.is_ok_and(|plan| plan.changes() > 0 && plan.unhealthy.is_empty());

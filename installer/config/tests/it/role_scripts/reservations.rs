@@ -29,3 +29,13 @@ fn resources_must_cover_the_reservations() {
         assert_eq!(place.says(&fact(&agent, "mesos_agent_uncovered_reservation")), uncovered, "{resources}");
     }
 }
+
+#[test]
+fn a_host_without_python_gives_no_verdict() {
+    let place = Place::new();
+    place.make("mesos/meta/resources");
+    fs_err::write(place.path("mesos/meta/resources/resources.info"), reserved("disk", b"")).unwrap();
+    let agent = host("a1", "mesos_agent_resources = { disk = 5 }", |_| ());
+    let script = fact(&agent, "mesos_agent_uncovered_reservation");
+    assert_eq!(place.says(&format!("(PATH=/nowhere\n{script}\n) 2>/dev/null; echo $?")), "127");
+}
