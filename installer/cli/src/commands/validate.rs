@@ -12,7 +12,7 @@ use crate::report::{
 use crate::support::checks::CheckArgs;
 use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
-use crate::support::{defaults, diagnostics, dns_refresh, finish, load};
+use crate::support::{defaults, diagnostics, dns_refresh, doubts, finish, load};
 use config::resolve::{Cluster, ClusterHost, unchecked_settings};
 use data::compatibility;
 use deploy::event::{Event, HostReport};
@@ -99,7 +99,7 @@ fn check(common: &Common, args: &Args) -> Result<Result<load::Loaded, Diagnostic
     super::policy::warn(&cluster.policy);
     warn_of_provided_builds(cluster);
     warn_of_detected_resources(cluster);
-    if let Some(warning) = dns_refresh::warning(cluster) {
+    for warning in dns_refresh::warning(cluster).into_iter().chain(doubts::warnings(cluster)) {
         eprintln!("{} {warning}", "warning:".yellow());
     }
     Ok(checked)

@@ -9,6 +9,7 @@ mod data;
 pub(crate) mod defaults;
 pub(crate) mod diagnostics;
 pub(crate) mod dns_refresh;
+pub(crate) mod doubts;
 pub(crate) mod drain;
 pub(crate) mod examples;
 mod exit;
