@@ -13,7 +13,8 @@ http_ask() {
         exec 2>/dev/null
         if [[ $1 == https:* ]]; then
             set_tls_options "$2"
-            exec curl -gsiN --noproxy '*' --connect-timeout 2 -m "$timeout" "${tls_options[@]}" "$1"
+            # For the curl of Enterprise Linux 7, this version is the only one. With TLS 1.3, it would send no certificate.
+            exec curl -gsiN --tlsv1.2 --noproxy '*' --connect-timeout 2 -m "$timeout" "${tls_options[@]}" "$1"
         fi
         # Avoid curl, which costs as much as ten other programs. Some services read only once, and `echo` sends all lines in one
         # write only from its second call on.
@@ -51,7 +52,7 @@ http_get() {
     esac
 }
 
-# set_tls_options DIR: sets the array $tls_options for curl.
+# set_tls_options DIR: sets the array $tls_options for curl and etcdctl.
 set_tls_options() {
     tls_options=(--cacert "$1/ca.pem")
     [ ! -s "$1/cert.pem" ] || tls_options+=(--cert "$1/cert.pem" --key "$1/key.pem")
@@ -60,7 +61,7 @@ set_tls_options() {
 # curl_bodies SERVICE ARGUMENT…: makes all requests with one curl, and passes the responses to `print_bodies`.
 curl_bodies() {
     local fields
-    split_fields "$(exec curl -gs --noproxy '*' -m "${HTTP_TIMEOUT:-8}" -w $'\036%{http_code}\036' "${@:2}")" $'\036'
+    split_fields "$(exec curl -gs --tlsv1.2 --noproxy '*' -m "${HTTP_TIMEOUT:-8}" -w $'\036%{http_code}\036' "${@:2}")" $'\036'
     print_bodies "$1" "${fields[@]}"
 }
 

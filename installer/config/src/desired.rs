@@ -2,12 +2,14 @@
 //!
 //! Pure data, independent of the host's connection and current state.
 
+mod block_text;
 pub mod firewall;
 mod mirrors;
 mod pattern;
 mod system;
 mod text;
 
+pub use block_text::BlockText;
 pub use mirrors::Mirrors;
 pub use pattern::Pattern;
 pub use system::{Caller, Opening, SystemSetting};
@@ -217,7 +219,7 @@ impl ManagedFile {
 /// block, and the rest of the file is left unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ManagedBlock {
-    pub content: Text,
+    pub content: BlockText,
     /// The roles that require the block.
     pub roles: Vec<RoleName>,
 }

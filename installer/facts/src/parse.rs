@@ -222,14 +222,17 @@ pub fn parse(query: &FactsQuery, nonce: &Nonce, text: &str) -> Result<Facts, Par
                     facts.exact_requires.entry(package).or_default().insert(other, version.trim().to_owned());
                 }
             }
-            "block" => drop(facts.blocks.insert(record.parsed()?, record.bytes()?.into())),
+            "block" => {
+                let (path, bytes) = (record.parsed()?, record.bytes()?);
+                facts.blocks.insert(path, (*String::from_utf8_lossy(&bytes)).into());
+            }
             "same-block" => {
                 let path: HostPath = record.parsed()?;
                 let expected = query
                     .blocks
                     .get(&path)
                     .ok_or_else(|| record.wrong("the tool did not request the managed block of this file"))?;
-                facts.blocks.insert(path, expected.shared().into());
+                facts.blocks.insert(path, expected.clone());
             }
             "module" => {
                 let (name, state) = (record.text()?, record.text()?);
@@ -436,7 +439,7 @@ mod tests {
             assert!(error.ends_with(&format!("{program} was killed by signal 9\n")), "{error}");
         }
         let absent = ask_with(&query, &[("rpm", "echo package mesos is not installed; exit 1")]).unwrap();
-        assert!(absent.packages.is_empty() && absent.files.contains_key("/etc/passwd"));
+        assert!(absent.packages.is_empty() && absent.files.len() == 1);
     }
 
     #[test]

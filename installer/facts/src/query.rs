@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use config::desired::{DesiredHost, HealthCheck, HostFact, Setting, SystemSetting, Text};
+use config::desired::{BlockText, DesiredHost, HealthCheck, HostFact, Setting, SystemSetting};
 use config::shell::{HOLD, called_once, joined};
 use model::{Digest, HostPath, PackageName, PortRange, UnitName};
 use transport::Command;
@@ -56,7 +56,7 @@ pub struct FactsQuery {
     pub units: Vec<UnitName>,
     /// The files that contain a managed block (a section that the tool maintains), each with the block's expected
     /// content. A block's actual content is returned only if it differs.
-    pub blocks: BTreeMap<HostPath, Text>,
+    pub blocks: BTreeMap<HostPath, BlockText>,
     /// The host's address, which determines its firewall zone, and the operating system settings to look up.
     pub system: Option<(std::net::IpAddr, Vec<SystemSetting>)>,
     pub probes: Vec<HealthCheck>,

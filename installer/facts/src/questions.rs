@@ -35,6 +35,9 @@ pub(super) const TIMED_OUT: u8 = 143;
 /// script's output then explains why.
 pub(super) const UNKNOWN: u8 = 75;
 
+/// The start of an error message of curl, which its exit status follows.
+const CURL_ERROR: &str = "curl: (";
+
 /// The size in bytes at which the script truncates a response.
 const LONGEST: usize = 16 << 20;
 
@@ -246,10 +249,23 @@ impl Question {
         record: &mut Record<'_>,
         answers: &mut [Answer],
     ) -> Result<(), ParseFactsError> {
-        let (id, status, bytes): (usize, u8, _) = (record.parsed()?, record.parsed()?, record.bytes()?);
+        let (id, status, mut bytes): (usize, u8, Vec<u8>) =
+            (record.parsed()?, record.parsed()?, record.bytes()?);
         let (Some(question), Some(answer)) = (questions.get(id), answers.get_mut(id)) else {
             return Err(record.wrong("unknown query ID"));
         };
+        if status != 0 && matches!(question, Self::Http(HttpRequest { tls: Some(_), .. })) {
+            let error = format!("{CURL_ERROR}{status}) ");
+            match bytes.windows(error.len()).rposition(|window| window == error.as_bytes()) {
+                Some(0) => {
+                    *answer = Answer::failed(status, &bytes);
+                    return Ok(());
+                }
+                // A service may respond, and then close the connection uncleanly.
+                Some(length) => bytes.truncate(length),
+                None => {}
+            }
+        }
         *answer = match (question.status_takes_precedence(), status) {
             (true, 0) => Answer::Bytes(bytes),
             // Discard the output of a script that timed out, because partial output could be mistaken for a complete
@@ -259,11 +275,7 @@ impl Question {
             }
             (false, _) if !bytes.is_empty() && status != UNKNOWN => Answer::Bytes(bytes),
             (false, 0) => Answer::Nothing,
-            _ => {
-                let said = String::from_utf8_lossy(&bytes);
-                let said: String = said.split_whitespace().collect::<Vec<_>>().join(" ");
-                Answer::Failed { status, said: said.chars().take(500).collect() }
-            }
+            _ => Answer::failed(status, &bytes),
         };
         Ok(())
     }
@@ -336,10 +348,16 @@ pub fn http_answer(text: &str) -> Option<(u16, &str)> {
 }
 
 impl Answer {
-    /// Describes a missing response, including the timeout if the query timed out.
+    fn failed(status: u8, said: &[u8]) -> Self {
+        let said = String::from_utf8_lossy(said).split_whitespace().collect::<Vec<_>>().join(" ");
+        Self::Failed { status, said: said.chars().take(500).collect() }
+    }
+
+    /// Describes a missing response, including the timeout if the query timed out, and the error if TLS failed.
     pub fn absence(&self) -> String {
         match self {
             Self::Failed { status: TIMED_OUT, said } if !said.is_empty() => said.clone(),
+            Self::Failed { said, .. } if said.starts_with(CURL_ERROR) => format!("no response: {said}"),
             _ => "no response".to_owned(),
         }
     }

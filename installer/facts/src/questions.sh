@@ -39,13 +39,21 @@ exchange() {
     exec cat <&3
 }
 
-# request URL DIR: sends a request over TLS, with the client certificate in DIR if there is one.
+# request URL DIR: sends a request over TLS, with the client certificate in DIR if there is one. curl's error follows the response.
 request() {
-    options=(-s -i --noproxy '*' --cacert "$2/ca.pem")
+    # For the curl of Enterprise Linux 7, this version is the only one. With TLS 1.3, it would send no certificate.
+    options=(-sS -i --tlsv1.2 --noproxy '*' --cacert "$2/ca.pem")
     if [ -s "$2/cert.pem" ]; then options+=(--cert "$2/cert.pem" --key "$2/key.pem"); fi
-    curl --http1.1 "${options[@]}" "$1" 2>/dev/null
-    # curl on CentOS 7 supports neither HTTP/2 nor `--http1.1`.
-    case $? in 2) curl "${options[@]}" "$1" ;; *) return ;; esac
+    { error=$(exec curl --http1.1 "${options[@]}" "$1" 2>&1 >&3); } 3>&1
+    status=$?
+    # That curl supports neither HTTP/2 nor `--http1.1`.
+    if [ $status = 2 ]; then
+        { error=$(exec curl "${options[@]}" "$1" 2>&1 >&3); } 3>&1
+        status=$?
+    fi
+    # These statuses only mean that the service is not there: no connection, or an empty response.
+    case $status in 0 | 7 | 52) ;; *) printf %s "${error%%"$newline"*}" ;; esac
+    return $status
 }
 
 # ask KIND FIELD…: runs one query.

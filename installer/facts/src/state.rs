@@ -110,7 +110,7 @@ pub struct Facts {
     /// The current content of each managed block, by file. A managed block is the section that the tool maintains in a
     /// shared file such as `/etc/hosts`. Only files that the query or the host's receipt lists are included. Blocks
     /// with the expected content share one allocation across hosts.
-    pub blocks: BTreeMap<HostPath, Arc<[u8]>>,
+    pub blocks: BTreeMap<HostPath, config::desired::BlockText>,
     /// The state of the operating system.
     pub system: System,
     /// The host's receipt. `None` if it is missing or invalid.

@@ -27,7 +27,7 @@ pub struct NewPackage {
 /// The problems that a dry run of the package installation found.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Trial {
-    /// Unreachable repositories, each with the reason.
+    /// The IDs of the unreachable repositories, each with the reason.
     pub silent: Vec<(String, String)>,
     /// File conflicts, each as the new package, the file, and the package that already owns the file.
     pub taken: Vec<(String, String, String)>,
@@ -125,8 +125,10 @@ pub(super) fn read(text: &str) -> Trial {
                 trial.taken.push((package, file, other));
             }
         } else if let Some([name, why, _]) = found(&SILENT, line).or_else(|| found(&DEAD, line)) {
-            if trial.silent.len() < MOST && trial.silent.iter().all(|(known, _)| *known != name) {
-                trial.silent.push((name, why));
+            // yum appends the values of the URL's variables to the ID, as in `base/7/x86_64`.
+            let id = name.split('/').next().unwrap_or_default();
+            if trial.silent.len() < MOST && trial.silent.iter().all(|(known, _)| known != id) {
+                trial.silent.push((id.to_owned(), why));
             }
         } else if let Some(name) = line.strip_prefix("No match for argument: ").or_else(unknown_to_yum) {
             match name.trim_start_matches("./").strip_suffix(".rpm") {
@@ -166,6 +168,11 @@ pub(super) fn read(text: &str) -> Trial {
         if !verdicts.iter().any(|verdict| text.contains(verdict)) {
             trial.refuse(RefusalKind::Excluded, &format!("{package} is excluded"));
         }
+    }
+    // The dry run has continued without the unreachable repositories, which may have what it found missing.
+    if !trial.silent.is_empty() {
+        trial.unknown.clear();
+        trial.refused.retain(|refusal| refusal.kind != RefusalKind::Missing);
     }
     let Trial { silent, unknown, refused, .. } = &trial;
     if !agreed && silent.is_empty() && unknown.is_empty() && refused.is_empty() {
@@ -276,15 +283,44 @@ mod tests {
                  failure: repodata/repomd.xml from site: [Errno 256] No more mirrors to try.",
                 "site",
             ),
-            ("Cannot find a valid baseurl for repo: base/7/x86_64", "base/7/x86_64"),
+            ("Cannot find a valid baseurl for repo: base/7/x86_64", "base"),
             (
                 "Cannot retrieve metalink for repository: epel/x86_64. Please verify its path and try again",
-                "epel/x86_64",
+                "epel",
             ),
         ] {
             let trial = read(said);
             assert_eq!(trial.silent.len(), 1, "{said}: {trial:?}");
             assert_eq!(trial.silent[0].0, name, "{said}");
+            assert_eq!(run("printf '%s\\n' \"$1\" | unreachable", said).trim(), name, "{said}");
         }
+    }
+
+    fn run(script: &str, argument: &str) -> String {
+        let script = format!("{}\n{SCRIPT}\n{script}", config::shell::HOLD);
+        let output =
+            std::process::Command::new("bash").args(["-c", &script, "bash", argument]).output().unwrap();
+        String::from_utf8(output.stdout).unwrap()
+    }
+
+    /// The messages are those of yum 3.4.3.
+    #[test]
+    fn one_dry_run_finds_all_unreachable_repositories() {
+        let yum = r#"
+            command() { [ "$2" = yum ] && echo yum; }
+            yum() {
+                for id in base extras; do
+                    case " $* " in *" --disablerepo=$id "*) ;; *) echo "Cannot find a valid baseurl for repo: $id/7/x86_64" && return 1 ;; esac
+                done
+                case " $* " in
+                *" --disablerepo=mesosphere "*) printf '%s\n' 'No package nftables available.' '           Requires: /usr/bin/python3' ;;
+                *) echo 'failure: repodata/repomd.xml from mesosphere: [Errno 256] No more mirrors to try.' ;;
+                esac
+                return 1
+            }
+            would_install nftables:- ''"#;
+        let trial = read(&run(yum, ""));
+        assert_eq!(Vec::from_iter(trial.silent.iter().map(|(id, _)| id)), ["base", "extras", "mesosphere"]);
+        assert!(trial.unknown.is_empty() && trial.refused.is_empty(), "{trial:?}");
     }
 }

@@ -41,6 +41,13 @@ downgrades() {
     done
 }
 
+# unreachable: prints the ID of the repository that the output of dnf or yum reports as unreachable. trial.rs reads the same messages.
+unreachable() {
+    sed -En -e 's/^failure: [^ ]+ from ([[:alnum:]_.:-]+)(\/[^ ]*)?: .*/\1/p' \
+        -e "s/.*(Failed to download metadata|Cannot retrieve|Cannot find a valid baseurl).* repo(sitory)?:? ['\"]?([[:alnum:]_.:-]*[[:alnum:]_]).*/\3/p" |
+        tail -n 1
+}
+
 # would_install PACKAGES BYTES: prints the output of a dry run of rpm and the package manager. PACKAGES is `NAME:LENGTH,…`, with
 # the length `-` for a package from the host's repositories. BYTES is the concatenated package headers, in base64.
 # Headers are sufficient: rpm finds file conflicts, and the package manager finds missing dependencies, excludes and unreachable
@@ -72,9 +79,17 @@ would_install() {
     fi
     lifted=$(lift_hold "$folder/unheld.conf")
     [ -z "$lifted" ] || set -- "$lifted" "$@"
-    # yum saves a declined transaction in a temporary file.
-    TMPDIR=$folder "$manager" --assumeno --setopt=timeout=15 --setopt=retries=2 "$@" </dev/null 2>&1
-    status=$?
+    # The package manager stops at the first unreachable repository, so it runs again without that one. yum saves a declined
+    # transaction in a temporary file.
+    while :; do
+        TMPDIR=$folder "$manager" --assumeno --setopt=timeout=15 --setopt=retries=2 "$@" </dev/null >output 2>&1
+        status=$?
+        cat output
+        dead=$(unreachable <output)
+        case " $* " in *" --disablerepo=$dead "*) break ;; esac
+        [ -n "$dead" ] || break
+        set -- "--disablerepo=$dead" "$@"
+    done
     # bash 4.2 does not run the trap here.
     rm -rf -- "$folder"
     return "$status"

@@ -20,6 +20,12 @@ impl<'a> OsRelease<'a> {
         };
         Self { id: value("ID"), id_like: value("ID_LIKE"), version_id: value("VERSION_ID") }
     }
+
+    /// Whether this is Enterprise Linux 7: Red Hat's, or a clone. Oracle Linux does not say that it is like `rhel`.
+    pub fn is_el7(&self) -> bool {
+        let mut ids = self.id_like.split_whitespace().chain([self.id]);
+        self.version_id.split('.').next() == Some("7") && ids.any(|id| ["rhel", "ol"].contains(&id))
+    }
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@
 //! change. The change is kept if it brings more hosts closer to their current state than it moves away from it. An
 //! outdated or lying host is therefore outvoted, and an inventory that matches its hosts is left as it is.
 
+use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -148,8 +149,7 @@ impl HostIndex {
     }
 
     /// The hosts in the order of their first appearance in `text`: one list by name, and one by address.
-    fn lists(&self, text: &[u8]) -> [Vec<usize>; 2] {
-        let text = String::from_utf8_lossy(text);
+    fn lists(&self, text: &str) -> [Vec<usize>; 2] {
         self.0.each_ref().map(|positions| {
             let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '.' && c != '-');
             let mut seen = BTreeSet::new();
@@ -196,7 +196,7 @@ fn witnesses<'a>(
         if *count > WITNESSES && singleton_roles(written, host, receipt).is_empty() {
             return None;
         }
-        let lists = texts(desired, facts, receipt).map(|(path, text)| (path, host_index.lists(text)));
+        let lists = texts(desired, facts, receipt).map(|(path, text)| (path, host_index.lists(&text)));
         let lists = lists.filter(|(_, lists)| lists.iter().any(|list| list.len() > 1)).collect();
         Some(Witness { host, position, receipt, lists })
     };
@@ -209,7 +209,7 @@ fn texts<'a>(
     desired: &'a DesiredHost,
     facts: &'a Facts,
     receipt: &'a Receipt,
-) -> impl Iterator<Item = (&'a HostPath, &'a [u8])> {
+) -> impl Iterator<Item = (&'a HostPath, Cow<'a, str>)> {
     let files = desired.files.iter().filter_map(|(path, file)| {
         let now = facts.files.get(path)?;
         let is_ours = receipt.unconfirmed || now.digest == receipt.files.get(path).copied();
@@ -217,9 +217,9 @@ fn texts<'a>(
             .content
             .as_deref()
             .or_else(|| (now.digest == Some(file.digest())).then(|| file.content.as_bytes()));
-        Some((path, text.filter(|_| is_ours)?))
+        Some((path, String::from_utf8_lossy(text.filter(|_| is_ours)?)))
     });
-    files.chain(desired.blocks.keys().filter_map(|path| Some((path, &**facts.blocks.get(path)?))))
+    files.chain(desired.blocks.keys().filter_map(|path| Some((path, facts.blocks.get(path)?.joined()))))
 }
 
 /// The roles for which this host has applied the cluster-wide settings. Only the first of a role's hosts in the
@@ -239,9 +239,11 @@ impl Witness<'_> {
     fn judge(&self, cluster: &Cluster, desired: &DesiredHost, host_index: &HostIndex) -> Verdict {
         let mut verdict = Verdict::default();
         for (path, lists) in &self.lists {
-            let file = desired.files.get(*path).map(|file| &file.content);
-            let Some(text) = file.or(desired.blocks.get(*path).map(|block| &block.content)) else { continue };
-            for (there, wanted) in lists.iter().zip(host_index.lists(text.as_bytes())) {
+            let file = desired.files.get(*path).map(|file| Cow::Borrowed(&*file.content));
+            let Some(text) = file.or_else(|| Some(desired.blocks.get(*path)?.content.joined())) else {
+                continue;
+            };
+            for (there, wanted) in lists.iter().zip(host_index.lists(&text)) {
                 if let Some(sequence) = other_sequence(there, &wanted) {
                     verdict.fit -= 1;
                     verdict.changes.insert(Change::Sequence(sequence));

@@ -58,7 +58,7 @@ pub struct MemoryHost {
     /// Units; missing ones are unknown to systemd.
     pub units: BTreeMap<UnitName, UnitFacts>,
     /// The sections that the tool manages in shared files such as `/etc/hosts`, by file.
-    pub blocks: BTreeMap<HostPath, Arc<str>>,
+    pub blocks: BTreeMap<HostPath, config::desired::BlockText>,
     /// The host's operating system settings, such as sysctls and firewall rules.
     pub system: System,
     /// The size in bytes of each file in the directory to which packages are uploaded.
@@ -179,7 +179,7 @@ impl MemoryHost {
             host.files.insert(path.clone(), MemoryFile { content, owner, group, mode });
         }
         host.blocks =
-            desired.blocks.iter().map(|(path, block)| (path.clone(), block.content.shared())).collect();
+            desired.blocks.iter().map(|(path, block)| (path.clone(), block.content.clone())).collect();
         for unit in &desired.units {
             host.unit(&unit.name).enabled = "enabled".to_owned();
             host.start(&unit.name);
@@ -255,7 +255,7 @@ impl MemoryHost {
             units: self.units.clone(),
             settings: settings.collect(),
             cache: self.cache.clone(),
-            blocks: self.blocks.iter().map(|(path, text)| (path.clone(), Arc::clone(text).into())).collect(),
+            blocks: self.blocks.clone(),
             system: self.system.clone(),
             receipt: self.receipt.clone().filter(|_| !self.damaged_receipt && self.later_receipt.is_none()),
             later_receipt: self.later_receipt,

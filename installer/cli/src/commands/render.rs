@@ -155,7 +155,7 @@ fn write_block(root: &Utf8Path, path: &HostPath, block: &ManagedBlock) -> io::Re
     if let Some(parent) = target.parent() {
         fs_err::create_dir_all(parent)?;
     }
-    fs_err::write(target, block.content.as_bytes())
+    fs_err::write(target, block.content.joined().as_bytes())
 }
 
 /// Writes a file, keeping it private until its final mode is set.

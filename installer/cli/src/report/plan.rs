@@ -95,7 +95,9 @@ impl Routine {
             Action::Hold(_) | Action::Enable(_) | Action::ReloadSystemd(_) | Action::RestoreFile(_) => {
                 (Self::Other, 1)
             }
-            Action::Set(_) | Action::SetSystem(_) | Action::UnsetSystem(_) => (Self::Other, 1),
+            Action::Set(_) | Action::SetSystem(_) | Action::UnsetSystem(_) | Action::TestFirewall(_) => {
+                (Self::Other, 1)
+            }
             _ => return None,
         })
     }

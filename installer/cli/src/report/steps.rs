@@ -18,9 +18,13 @@ fn topic(action: &Action) -> Option<Topic> {
         return None;
     }
     match action {
-        A::ImportKey(_) | A::RemoveKey(_) | A::Upload(_) | A::Publish(_) | A::Packages(_) | A::Hold(_) => {
-            Some("packages")
-        }
+        A::ImportKey(_)
+        | A::RemoveKey(_)
+        | A::Upload(_)
+        | A::Publish(_)
+        | A::Packages(_)
+        | A::TestFirewall(_)
+        | A::Hold(_) => Some("packages"),
         A::WriteFile(_) | A::RemoveFile(_) | A::RestoreFile(_) | A::WriteBlock(_) | A::RemoveBlock(_) => {
             Some("files")
         }

@@ -7,7 +7,7 @@ use openssl::asn1::{Asn1Time, Asn1TimeRef};
 use openssl::error::ErrorStack;
 use openssl::hash::MessageDigest;
 use openssl::nid::Nid;
-use openssl::pkey::{PKey, Private};
+use openssl::pkey::{Id, PKey, Private};
 use openssl::stack::Stack;
 use openssl::x509::store::X509StoreBuilder;
 use openssl::x509::verify::X509VerifyFlags;
@@ -157,6 +157,11 @@ pub fn trusts(authorities: &[u8], chain: &[u8]) -> Option<bool> {
     let (authorities, chain) = (all_in(authorities), all_in(chain));
     authorities.first().and(chain.first())?;
     is_issued_by(&chain, &authorities, None).ok()
+}
+
+/// Whether the first certificate in `chain` has an EC key.
+pub fn has_ec_key(chain: &[u8]) -> bool {
+    all_in(chain).first().and_then(|first| first.public_key().ok()).is_some_and(|key| key.id() == Id::EC)
 }
 
 /// Whether two CA bundle files have no CA in common. If so, a host that trusts one bundle rejects all certificates

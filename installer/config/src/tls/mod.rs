@@ -14,7 +14,7 @@ mod provided;
 mod revocation;
 mod revoked;
 
-pub use certificate::{end_of, is_other_authority, trusts};
+pub use certificate::{end_of, has_ec_key, is_other_authority, trusts};
 pub use error::TlsError;
 pub use revocation::Revocation;
 

@@ -556,9 +556,15 @@ fn equal_agents_each_get_their_own_full_name() {
             { name = 'a{1..3}', address = '10.0.1.{1..3}', roles = ['agent'] },
         ]";
     let hosts = testkit::fixtures::rendered(inventory, &Data::built_in()).unwrap();
-    let first =
-        Vec::from_iter(hosts.iter().filter_map(|host| host.blocks.values().next()?.content.lines().next()));
+    let first = Vec::from_iter(
+        hosts.iter().filter_map(|host| host.blocks.values().next()?.content.parts()[0].lines().next()),
+    );
     assert_eq!([first[0], first[3]], ["10.0.0.1 m.other.org m", "10.0.1.3 a3.example.org a3"]);
+    let [second, third] = [&hosts[2], &hosts[3]];
+    let list =
+        |host: &config::desired::DesiredHost| host.blocks.values().next().unwrap().content.parts()[1].clone();
+    assert!(list(second).is_shared_with(&list(third)), "the list of all hosts is stored once");
+    assert!(std::sync::Arc::ptr_eq(&second.scripts, &third.scripts), "the third agent is a copy");
 }
 
 #[test]

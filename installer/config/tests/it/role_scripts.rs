@@ -16,6 +16,7 @@ mod keep_id;
 mod leaked_addresses;
 mod locale;
 mod marathon;
+mod owners;
 mod programs;
 mod proxies;
 mod reservations;

@@ -295,6 +295,7 @@ fn all_built_in_templates_are_used_and_all_are_right() {
     let templates = Templates::load(&data, &roles).unwrap_or_else(|diagnostics| panic!("{diagnostics}"));
     let mut used: BTreeSet<String> = templates.names().map(|name| format!("templates/{name}")).collect();
     assert!(used.remove("templates/lib/json.sh"), "a role installs this part of the library");
+    assert!(used.insert("templates/docker/proxy.fact".to_owned()), "only users' copies of a role need it");
     // The library, and the templates of the sample applications and of `init`, belong to no role. They have other tests.
     let of_roles = data.below("templates").filter(|path| {
         !path.starts_with("templates/apps")

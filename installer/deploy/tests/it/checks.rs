@@ -402,7 +402,6 @@ fn settings_of_others_on_a_host_are_found() {
             "hosts bip",
             "exclude docker-config a1: /etc/docker/daemon.json has these keys: hosts bip",
         ),
-        ("docker_avoids_proxy", "no", "exclude docker-config a1: Docker has a proxy"),
         (
             "mesos_agent_control_groups",
             "freezer memory",

@@ -209,7 +209,12 @@ impl Record {
         let of_units = units.iter().map(|unit| unit.packages.len() + unit.reads.len() + unit.health.len());
         let entries = packages.len() + provided.len() + mirrored.len() + files.len() + blocks.len();
         let entries = entries + settings.len() + of_units.sum::<usize>();
-        let is_long = units.len() > MOST_UNITS || system.len() > MOST_SETTINGS || entries > MOST;
+        if system.len() > MOST_SETTINGS {
+            return Some(format!(
+                "it exceeds the limit of {MOST_SETTINGS} firewall rules and system settings"
+            ));
+        }
+        let is_long = units.len() > MOST_UNITS || entries > MOST;
         if is_long || !is_unique(&names) {
             return Some("the record has too many entries, or lists a unit twice".to_owned());
         }

@@ -295,3 +295,29 @@ fn no_library_function_replaces_one_of_the_runner() {
     let names = Vec::from_iter(names).join(" ");
     assert_eq!(config::render::built_in_library().link(&names), names);
 }
+
+#[test]
+fn a_tls_failure_shows_the_message_of_curl() {
+    let answer = |curl: &str| {
+        let request = HttpRequest { tls: "/no/tls".parse().ok(), ..HttpRequest::get(HERE, 1, "/health") };
+        let questions = [Question::Http(request)];
+        let command = Question::command(&questions, &Nonce::new(1), Duration::ZERO);
+        let directory = tempfile::tempdir().unwrap();
+        let install = r#"printf '#!/bin/sh\n%s\n' "$1" >"$0/curl" && chmod +x "$0/curl" && PATH=$0:$PATH && shift && exec "$@""#;
+        let mut shell = Local::new("sh");
+        shell.args(["-c", install]).arg(directory.path()).arg(curl).args(command.words());
+        let mut child = shell.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        child.stdin.take().unwrap().write_all(command.input()).unwrap();
+        let output = String::from_utf8(child.wait_with_output().unwrap().stdout).unwrap();
+        Question::answers(&output, &Nonce::new(1), &questions)
+            .unwrap()
+            .remove(0)
+            .body()
+            .map_err(|error| error.message)
+    };
+    let of_el7 = "case $* in *--http1.1*) exit 2 ;; *--tlsv1.2*) echo 'curl: (58) unable to load client key' >&2; exit 58 ;; esac";
+    assert_eq!(answer(of_el7).unwrap_err(), "no response: curl: (58) unable to load client key");
+    assert_eq!(answer("echo 'curl: (7) Failed to connect' >&2; exit 7").unwrap_err(), "no response");
+    let unclean = r"echo 'curl: (56) unexpected eof' >&2; printf 'HTTP/1.1 200 OK\r\n\r\nfine'; exit 56";
+    assert_eq!(answer(unclean).unwrap(), "fine");
+}

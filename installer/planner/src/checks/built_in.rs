@@ -4,8 +4,8 @@ use super::Command::{self, Apply, Reboot, Reset, Restore, Rollback, Status, Veri
 use super::{
     Check, Input, Problem, architecture, clock, containers, data_space, downgrade, etcd_upgrade, firewall,
     flags, frameworks, host, identity, images, left_out, membership, mounts, moved_data, other_clusters,
-    peers, policy, ports, protections, remaining, requirements, restore, running_apps, secrets, security,
-    source_address, tls, transaction, unit_files, update, work_dir,
+    peers, policy, ports, protections, remaining, repositories, requirements, restore, running_apps, secrets,
+    security, source_address, tls, transaction, unit_files, update, work_dir,
 };
 use facts::finding::{Finding, Level};
 
@@ -322,10 +322,11 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         about: "the host's own package repositories are reachable",
         looks_at: "the result of a dry run of the installation with dnf or yum",
         why: "if one repository fails, dnf and yum install nothing, not even uploaded packages",
-        remedy: "correct the repository in /etc/yum.repos.d, or disable it",
+        remedy: "correct the repository in /etc/yum.repos.d, or disable it unless it is the distribution's; on CentOS 7, \
+             switch to the archive (docs/hosts.md#centos-7)",
         level: Level::Excluded,
         commands: &[Apply, Restore],
-        judge: Judge::Answers(transaction::repositories),
+        judge: Judge::Answers(repositories::reachable),
     },
     BuiltIn {
         name: "transaction",
@@ -386,6 +387,16 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         level: Level::Excluded,
         commands: &[Apply, Restore, Verify, Status],
         judge: Judge::Facts(tls::authority),
+    },
+    BuiltIn {
+        name: "tls-key",
+        about: "on Enterprise Linux 7, the host's certificate has an RSA key",
+        looks_at: "the certificate configured in `[tls]`, and /etc/os-release",
+        why: "its curl cannot use other keys, so health checks over TLS would fail",
+        remedy: "get a certificate with an RSA key",
+        level: Level::Excluded,
+        commands: &[Apply, Restore],
+        judge: Judge::Facts(tls::key_type),
     },
     BuiltIn {
         name: "tls-expiry",

@@ -207,7 +207,7 @@ impl Unreached<'_> {
 
 /// The addresses for `name` in the blocks that the tool manages in the host's files, such as /etc/hosts.
 fn in_block(subject: &Subject<'_>, name: &str) -> BTreeSet<IpAddr> {
-    let texts = subject.facts.blocks.values().map(|text| String::from_utf8_lossy(text));
+    let texts = subject.facts.blocks.values().map(|text| text.joined());
     let of_line = |line: &str| {
         let mut words = line.split_whitespace();
         let address = words.next()?.parse().ok();

@@ -63,6 +63,22 @@ fn missing_local_certificate(input: &Input<'_>, subject: &Subject<'_>) -> Option
     })
 }
 
+/// Checks that curl on the host can use the host's key. That of Enterprise Linux 7 reads PEM files through NSS, which
+/// supports only RSA keys in them.
+pub(super) fn key_type(input: &Input<'_>) -> Vec<Problem> {
+    let is_unusable = |subject: &&Subject<'_>| {
+        let own = subject.host.credentials.as_ref();
+        subject.facts.os().is_el7() && own.is_some_and(|own| tls::has_ec_key(own.certificate.pem.as_bytes()))
+    };
+    let problem = |subject: &Subject<'_>| {
+        subject.exclude(
+            "the host's certificate has an EC key, which the curl of Enterprise Linux 7 cannot use",
+            "Get a certificate with an RSA key for this host, and save both at the paths in `[tls]`.",
+        )
+    };
+    input.hosts.iter().filter(is_unusable).map(problem).collect()
+}
+
 /// Warns about certificates that expire soon. Once its certificate has expired, a service cannot make new connections.
 pub(super) fn expiry(input: &Input<'_>) -> Vec<Problem> {
     let problem = |subject: &Subject<'_>| {

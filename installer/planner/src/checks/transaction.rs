@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::el7_archives::{EPEL_ARCHIVE, EPEL_RELEASE};
 use super::{Input, Problem, Subject};
 use crate::plan::PackageChange;
 use facts::{NewPackage, Question, RefusalKind, Trial};
@@ -24,31 +25,11 @@ pub(super) fn question(subject: &Subject<'_>) -> Option<Question> {
 }
 
 /// The result of each host's dry run.
-fn trials<'a>(input: &'a Input<'_>) -> impl Iterator<Item = (&'a Subject<'a>, Trial)> {
+pub(super) fn trials<'a>(input: &'a Input<'_>) -> impl Iterator<Item = (&'a Subject<'a>, Trial)> {
     input.asked().flat_map(|(subject, asked)| {
         let of_install = asked.iter().filter(|(question, _)| matches!(question, Question::Install(_)));
         of_install.filter_map(move |(_, answer)| Some((subject, answer.trial()?)))
     })
-}
-
-pub(super) fn repositories(input: &Input<'_>) -> Vec<Problem> {
-    let mut problems = Vec::new();
-    for (subject, trial) in trials(input) {
-        for (name, why) in &trial.silent {
-            let why = if why.is_empty() { String::new() } else { format!(": {why}") };
-            problems.push(subject.exclude(
-                format!(
-                    "the host's package repository `{name}` does not respond, so no package can be \
-                     installed{why}"
-                ),
-                format!(
-                    "Correct the repository's URL or proxy in /etc/yum.repos.d, or disable it there by \
-                     setting `enabled=0` under `[{name}]`."
-                ),
-            ));
-        }
-    }
-    problems
 }
 
 pub(super) fn provided(input: &Input<'_>) -> Vec<Problem> {
@@ -97,6 +78,11 @@ pub(super) fn transaction(input: &Input<'_>) -> Vec<Problem> {
             let seen = format!("the host's package manager would reject the packages: {}", said.join("; "));
             problems.push(match kind {
                 RefusalKind::Conflict => subject.exclude(seen, conflict_help(input, subject)),
+                RefusalKind::Missing if subject.facts.os().is_el7() && seen.contains("glog") => subject
+                    .exclude(
+                        seen,
+                        format!("glog is in EPEL. Add it with `{EPEL_RELEASE}` and `{EPEL_ARCHIVE}`."),
+                    ),
                 kind => subject.exclude(seen, remedy(kind)),
             });
         }

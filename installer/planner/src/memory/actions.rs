@@ -39,7 +39,7 @@ impl MemoryHost {
             }
             Action::WriteBlock(block) => {
                 self.mark(&block.restarts);
-                self.blocks.insert(block.path.clone(), block.content.get().into());
+                self.blocks.insert(block.path.clone(), block.content.get().clone());
             }
             Action::RemoveBlock(block) => {
                 self.mark(&block.restarts);
@@ -88,7 +88,7 @@ impl MemoryHost {
                     return Err(format!("{} is not healthy: {problem}", unit.name).into());
                 }
             }
-            Action::Reconcile(_) | Action::RunCommand(_) => {}
+            Action::Reconcile(_) | Action::RunCommand(_) | Action::TestFirewall(_) => {}
         }
         Ok(())
     }
@@ -178,6 +178,7 @@ fn read_unused_payload(action: &Action) {
         Action::ImportKey(key) => _ = key.text.get(),
         Action::Publish(publish) => _ = publish.repodata.get(),
         Action::Reboot(reboot) => _ = reboot.others.get(),
+        Action::TestFirewall(test) => _ = test.obstacle.get(),
         Action::RunCommand(command) => _ = command.drained.get(),
         Action::Set(set) => _ = set.write.get(),
         other => _ = other.waits_for(),

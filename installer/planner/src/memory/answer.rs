@@ -123,9 +123,9 @@ fn about_host(facts: &Facts, records: &mut Records) {
 
 fn about_files(facts: &Facts, query: &FactsQuery, records: &mut Records) {
     for (path, text) in &facts.blocks {
-        let _ = match query.blocks.get(path).filter(|expected| *expected.as_bytes() == **text) {
+        let _ = match query.blocks.get(path).filter(|expected| *expected == text) {
             Some(_) => writeln!(records.0, "same-block\t{path}"),
-            None => writeln!(records.0, "block\t{path}\t={}", BASE64_STANDARD.encode(text)),
+            None => writeln!(records.0, "block\t{path}\t={}", BASE64_STANDARD.encode(&*text.joined())),
         };
     }
     for (path, file) in &facts.files {

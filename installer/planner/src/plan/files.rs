@@ -28,7 +28,7 @@ pub(super) fn steps(desired: &DesiredHost, facts: &Facts) -> Result<Vec<Step>, P
     }
     for (path, block) in &desired.blocks {
         let now = facts.blocks.get(path);
-        if now.is_some_and(|now| **now == *block.content.as_bytes()) {
+        if now == Some(&block.content) {
             continue;
         }
         let ours = facts.receipt.iter().any(|receipt| receipt.blocks.contains(path));
@@ -38,8 +38,9 @@ pub(super) fn steps(desired: &DesiredHost, facts: &Facts) -> Result<Vec<Step>, P
             Some(_) => format!("{CHANGED}, or the block was edited"),
         };
         let digest = block.content.digest();
-        let diff = unified_diff(path, now.map(AsRef::as_ref), &block.content);
-        let (path, content) = (path.clone(), Payload::new(block.content.shared()));
+        let old = now.map(|now| now.joined());
+        let diff = unified_diff(path, old.as_deref().map(str::as_bytes), &block.content.joined());
+        let (path, content) = (path.clone(), Payload::new(block.content.clone()));
         let block = WriteBlock { path, digest, diff, content, restarts: Payload::default() };
         steps.push(Step::new(Action::WriteBlock(block), reason));
     }

@@ -98,6 +98,7 @@ fn replaced(action: &Action) -> Option<Kept> {
         | Action::Upload(_)
         | Action::Publish(_)
         | Action::Packages(_)
+        | Action::TestFirewall(_)
         | Action::Hold(_)
         | Action::PurgeData(_)
         | Action::SaveData(_)

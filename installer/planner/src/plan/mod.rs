@@ -13,6 +13,7 @@ mod diff;
 mod drift;
 mod error;
 mod files;
+mod firewall;
 mod found;
 mod guard;
 mod hold;
@@ -45,7 +46,7 @@ pub use actions::{
     FileChange, Forget, Hold, ImportKey, Invocation, Kept, ManualStep, PackageChange, Packages, Payload,
     Publish, PurgeData, Reboot, Reload, ReloadSystemd, Remote, RemoveBlock, RemoveFile, RemoveKey, Restart,
     RestoreFile, RunCommand, ScriptRecord, Set, SetPolicy, SetSystem, Sign, Start, StartContainers, Stop,
-    Transfer, UnsetSystem, Upload, WriteBlock, WriteFile, cached_name,
+    TestFirewall, Transfer, UnsetSystem, Upload, WriteBlock, WriteFile, cached_name,
 };
 pub use actions::{LoadData, MarkRestore, Reconcile, RoleData, SaveData, SendData, SetAside};
 pub use admission::with_admission;
@@ -106,6 +107,7 @@ pub fn plan(
         split(settings_after_roles, |step| matches!(&step.action, Action::Set(set) if set.is_last));
 
     let stages = [
+        firewall::steps(desired, facts),
         units::stops(desired, facts),
         keys::steps(desired, facts),
         mirror_definitions,

@@ -26,7 +26,7 @@ pub(super) fn steps(
     for wanted in &desired.packages {
         let installed = facts.packages.get(&wanted.name);
         if wanted.provided {
-            if installed.is_none() {
+            if installed.is_none() && super::firewall::test_of(desired, wanted).is_none() {
                 changes.push(PackageChange::InstallProvided { name: wanted.name.clone() });
                 reasons.push(format!("{} is not installed", wanted.name));
             }

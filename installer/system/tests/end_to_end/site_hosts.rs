@@ -29,7 +29,6 @@ fn obstacles_on_the_hosts_of_others_are_found_before_a_change_and_their_remedies
     assert_eq!(run.started(), Vec::<String>::new());
     run.assert_check("transaction", "master-1", &["zookeeper is excluded", "/etc/dnf/dnf.conf"]);
     run.assert_check("transaction", "agent-1", &["/usr/bin/docker belongs to docker-ce-cli", "dnf remove"]);
-    run.assert_check("docker-config", "agent-1", &["`NO_PROXY`", "restart Docker"]);
     run.assert_check("hostname", "agent-1", &["`ip-10-0-0-2` after the next reboot", "set-hostname agent-1"]);
     run.assert_check("time-zone", "agent-1", &["UTC+0900", "timedatectl"]);
     run.assert_check("executables", "agent-1", &["noexec", "mesos_agent_work_dir"]);
@@ -48,16 +47,18 @@ fn obstacles_on_the_hosts_of_others_are_found_before_a_change_and_their_remedies
     // The remedies, as the findings say them.
     lab.on("master-1", "echo enabled=0 >>/etc/yum.repos.d/gone.repo");
     lab.set("access", "firewall", "external");
-    let etcd = lab.address(101);
     lab.on(
         "agent-1",
-        &format!(
             "dnf -y remove docker-ce-cli && sed -i '/^localpkg/d' /etc/dnf/dnf.conf && hostnamectl set-hostname agent-1 && \
-             timedatectl set-timezone UTC && mount -o remount,exec /var/lib/mesos && cp /root/daemon.json /etc/docker/daemon.json && \
-             echo 'Environment=NO_PROXY={etcd}' >>/etc/systemd/system/docker.service.d/http-proxy.conf"
-        ),
+             timedatectl set-timezone UTC && mount -o remount,exec /var/lib/mesos && cp /root/daemon.json /etc/docker/daemon.json",
     );
     let run = lab.apply().exit(0);
+    let proxies = lab.on("agent-1", "docker info -f '{{.HTTPProxy}} {{.NoProxy}}'");
+    assert_eq!(
+        proxies.trim(),
+        format!("http://127.0.0.1:9 ,{}", lab.address(101)),
+        "only etcd is reached directly"
+    );
     assert_eq!(run.totals(), [2, 0, 0, 0, 0], "{run}");
     run.assert_check("unit-files", "agent-1", &["existing drop-in", "http-proxy.conf"]);
     let own = |event: &&serde_json::Value| event["type"] == "check" && event["name"] != "kernel-modules";

@@ -50,8 +50,7 @@ impl<'a> Work<'_, 'a> {
             if let Ok((content, path)) = &done
                 && self.is_own(&template.reads)
             {
-                let (path, is_empty) = (path.clone(), content.is_empty());
-                self.own.push(Own::File { role, file, path, item, is_empty });
+                self.own.push(Own::File { role, file, path: path.clone(), item, text: content.clone() });
             }
             match done {
                 Ok((content, path)) if file.is_block() && self.has_secret(&template.reads, &content) => {
@@ -119,8 +118,8 @@ impl<'a> Work<'_, 'a> {
     fn add_to_block(&mut self, role: &Role, path: HostPath, content: Text) {
         let block = self.blocks.entry(path);
         let block = block
-            .and_modify(|block| block.content = format!("{}{content}", block.content).into())
-            .or_insert_with(|| ManagedBlock { content: content.clone(), roles: Vec::new() });
+            .and_modify(|block| block.content = block.content.followed_by(content.clone()))
+            .or_insert_with(|| ManagedBlock { content: content.clone().into(), roles: Vec::new() });
         block.roles.push(role.name.clone());
         block.roles.dedup();
     }

@@ -37,7 +37,7 @@ pub(super) enum Own<'a> {
         file: &'a RoleFile,
         path: HostPath,
         item: Option<Item<'a>>,
-        is_empty: bool,
+        text: Text,
     },
     /// The script of a fact or a health check that reads the host's name or addresses. A copy gets its own.
     Probe {
@@ -121,13 +121,21 @@ impl<'a> Work<'_, 'a> {
             }
         }
         for own in texts {
-            let Own::File { role, file, path, item, is_empty } = own else { continue };
+            let Own::File { role, file, path, item, text } = own else { continue };
             let template = self.templates.get(&file.template)?;
             let content = self.content(role, file, template, path, *item).ok()?;
-            if content.is_empty() != *is_empty || file.is_block() && !is_empty {
+            if content.is_empty() != text.is_empty()
+                || file.is_block() && self.has_secret(&template.reads, &content)
+            {
                 return None;
             }
-            if !is_empty {
+            if content.is_empty() {
+                continue;
+            }
+            if file.is_block() {
+                let block = desired.blocks.get_mut(path)?;
+                block.content = block.content.replacing(text, &content);
+            } else {
                 let managed = desired.files.get_mut(path).filter(|managed| managed.roles.len() == 1)?;
                 let managed = Arc::make_mut(managed);
                 managed.note = self.note(file, template, &content).ok()?;

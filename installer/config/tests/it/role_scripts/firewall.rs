@@ -86,6 +86,15 @@ fn the_trial_has_the_shape_of_the_transaction_and_shows_the_error() {
 }
 
 #[test]
+fn the_kernel_of_enterprise_linux_7_is_no_obstacle_while_nft_is_missing() {
+    let place = Place::new();
+    fs_err::write(place.path("osrelease"), "3.10.0-1160.el7.x86_64\n").unwrap();
+    let script = relocated(&place, &fact(&master_of(3), "firewall_obstacle"));
+    let script = script.replace("/proc/sys/kernel/osrelease", place.path("osrelease").to_str().unwrap());
+    assert_eq!(place.says(&format!("PATH=/nowhere\n{script}")), "none");
+}
+
+#[test]
 #[ignore = "needs root and nft"]
 fn a_table_that_has_lost_rules_is_unhealthy() {
     let host = master_of(3);

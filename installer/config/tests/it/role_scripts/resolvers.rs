@@ -115,7 +115,7 @@ fn a_copy_of_an_earlier_cleanup_still_removes_the_server() {
 #[test]
 fn a_concurrent_change_of_resolv_conf_is_kept() {
     let agent = Agent::new("", "");
-    agent.install("sync", "echo nameserver 10.0.0.53 >/etc/resolv.conf");
+    agent.install("dd", "echo nameserver 10.0.0.53 >/etc/resolv.conf");
     assert_eq!(agent.resolv_conf_after("add-nameserver"), format!("{OURS}nameserver 10.0.0.53\n"));
 }
 

@@ -82,3 +82,31 @@ fn logs_keep_a_certificate_that_a_secret_file_has_too() {
     assert_eq!(redactor.redact(file("/etc/etcd/tls/cert.pem")), file("/etc/etcd/tls/cert.pem"));
     assert_eq!(redactor.redact(file("/etc/etcd/tls/key.pem").lines().nth(1).unwrap()), "[redacted]");
 }
+
+const WITH_EC_KEY: &str = "-----BEGIN CERTIFICATE-----
+MIIBcTCCARegAwIBAgIUWMIJYgSm6EMBkmFdRcxz3C4CErkwCgYIKoZIzj0EAwIw
+DTELMAkGA1UEAwwCbTEwIBcNMjcwMTA1MDI1OTMzWhgPMjEyNjEyMTIwMjU5MzNa
+MA0xCzAJBgNVBAMMAm0xMFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAEEPmn1zXJ
+HXOV/3PKQTg1caIOrhuWtBSggcAOrD62hcK3a7bBTjLx0kW/qQqAmlE7XHoAdKJ5
+H5wveQB+nOaAraNTMFEwHQYDVR0OBBYEFCuBF/5R26rIqUu7YKkdmTc/4FYLMB8G
+A1UdIwQYMBaAFCuBF/5R26rIqUu7YKkdmTc/4FYLMA8GA1UdEwEB/wQFMAMBAf8w
+CgYIKoZIzj0EAwIDSAAwRQIgTGq/UdB5OcmUdBPUO6zH9iBT7YkoPK3glJPzNvP0
+CVQCIQCKv/GpZmGNXyFqos6CQdsQqOFcPfQxLDl5wCwdCtU9QA==
+-----END CERTIFICATE-----";
+
+#[test]
+fn enterprise_linux_7_needs_an_rsa_key() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut bench = Bench::secured(INVENTORY, directory.path().to_str().unwrap());
+    let mut is_excluded = |version: &str, pem: Option<&str>| {
+        let facts = bench.facts("m1");
+        (facts.os_id, facts.os_version) = ("rhel".into(), version.into());
+        if let Some(pem) = pem {
+            bench.cluster.hosts[0].credentials.as_mut().unwrap().certificate.pem = pem.to_owned();
+        }
+        bench.findings().contains("exclude tls-key m1: the host's certificate has an EC key")
+    };
+    assert!(!is_excluded("7.9", None));
+    assert!(is_excluded("7.9", Some(WITH_EC_KEY)));
+    assert!(!is_excluded("8.10", Some(WITH_EC_KEY)));
+}

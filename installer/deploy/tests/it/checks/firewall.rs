@@ -35,6 +35,39 @@ fn a_host_that_cannot_load_the_table_is_excluded() {
 }
 
 #[test]
+fn a_missing_nftables_is_installed_and_tested_before_all_other_steps() {
+    let mut bench = with_firewall("nftables");
+    let steps = |bench: &Bench| {
+        let plans = bench.plans();
+        let input = bench.input(&plans);
+        input.hosts[0].plan.unwrap().steps.iter().map(|step| step.action.clone()).collect::<Vec<_>>()
+    };
+    let all = steps(&bench);
+    let texts = Vec::from_iter(all.iter().map(ToString::to_string));
+    assert!(texts[0].starts_with("install nftables") && texts[1] == "test the firewall's table", "{texts:?}");
+    assert!(
+        !texts[2..].iter().any(|text| text.starts_with("install") && text.contains("nftables")),
+        "{texts:?}"
+    );
+
+    let planner::plan::Remote::Run(test) = all[1].kind().remote("run") else { panic!("no command") };
+    let with_nft = |nft: &str| {
+        let mut shell = std::process::Command::new("bash");
+        shell.args(["-c", &format!("nft() {{ {nft}; }}; export -f nft; exec bash \"${{@:2}}\""), "bash"]);
+        let output = shell.args(test.command.words()).output().unwrap();
+        (output.status.success(), String::from_utf8(output.stderr).unwrap())
+    };
+    assert_eq!(with_nft("cat >/dev/null"), (true, String::new()));
+    let failed = with_nft("echo 'x:1:1: Error: Operation not supported' >&2; return 1");
+    assert_eq!(failed, (false, "nft reports: Operation not supported\n".to_owned()));
+
+    for facts in bench.facts.values_mut() {
+        facts.packages.insert("nftables".parse().unwrap(), super::installed("nftables-0.8-14.x86_64"));
+    }
+    assert!(steps(&bench).iter().all(|action| *action != all[1]));
+}
+
+#[test]
 fn a_left_out_host_must_admit_a_new_one_unless_it_is_down() {
     let is_refused = |reachable: fn(u16) -> bool| {
         let mut bench = with_firewall("nftables");

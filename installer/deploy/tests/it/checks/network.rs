@@ -199,7 +199,7 @@ fn a_host_that_has_moved_is_still_known_by_its_old_address() {
         _ => Answer::Bytes(Vec::new()),
     });
     assert!(bench.findings().contains("exclude names a1"), "{}", bench.findings());
-    let block = ("/etc/hosts".parse().unwrap(), b"10.0.0.9 m1\n"[..].into());
+    let block = ("/etc/hosts".parse().unwrap(), "10.0.0.9 m1\n".into());
     bench.facts("a1").blocks.extend([block]);
     assert_eq!(bench.findings(), "", "the plan replaces its own block");
     bench.answer("a1", |question| match question {
@@ -207,6 +207,6 @@ fn a_host_that_has_moved_is_still_known_by_its_old_address() {
         Question::Resolve(_) => Answer::Failed { status: 2, said: String::new() },
         _ => Answer::Bytes(Vec::new()),
     });
-    bench.facts("a1").blocks.insert("/etc/hosts".parse().unwrap(), b"10.0.0.1 m1\n"[..].into());
+    bench.facts("a1").blocks.insert("/etc/hosts".parse().unwrap(), "10.0.0.1 m1\n".into());
     assert!(bench.findings().contains("`m1` also resolves to 10.0.0.9"), "{}", bench.findings());
 }

@@ -149,3 +149,47 @@ fn a_key_that_the_hosts_rpm_cannot_use_excludes_it() {
     );
     assert!(found.contains("rsa4096") && found.lines().count() == 1, "{found}");
 }
+
+fn on_centos_7() -> Bench {
+    let mut bench = Bench::new();
+    let facts = bench.facts("a1");
+    (facts.os_id, facts.os_like, facts.os_version) = ("centos".into(), "rhel fedora".into(), "7".into());
+    bench
+}
+
+#[test]
+fn centos_7_is_switched_to_its_archive_and_keeps_its_base_repository() {
+    use planner::checks::el7_archives::{CENTOS_ARCHIVE, EPEL_ARCHIVE, EPEL_RELEASE};
+    let said = "Cannot find a valid baseurl for repo: base/7/x86_64\n\
+                Cannot retrieve metalink for repository: epel/x86_64. Please verify its path and try again\n\
+                Cannot find a valid baseurl for repo: extras/7/x86_64\n\
+                failure: repodata/repomd.xml from mesosphere: [Errno 256] No more mirrors to try.\n\
+                           Requires: /usr/bin/python3\n";
+    let found = findings(&mut on_centos_7(), "a1", said);
+    let line =
+        |words: &str| found.lines().find(|line| line.contains(words)).unwrap_or_else(|| panic!("{found}"));
+    assert!(line("repositories `base`, `extras` do not respond").contains(CENTOS_ARCHIVE), "{found}");
+    assert!(line("`epel` does not respond").contains(EPEL_ARCHIVE), "{found}");
+    assert!(line("`mesosphere` does not respond").contains("`enabled=0` under `[mesosphere]`"), "{found}");
+    assert!(found.matches("enabled=0").count() == 1 && !found.contains("python3"), "{found}");
+    assert!(!findings(&mut Bench::new(), "a1", said).contains("under `[base]`"));
+    assert!(findings(&mut on_centos_7(), "a1", "Requires: libglog.so.0()(64bit)").contains(EPEL_RELEASE));
+
+    let (manual, distribution) =
+        (include_str!("../../../../../docs/hosts.md"), include_str!("../../../../../specs/distros/el7.toml"));
+    for command in [CENTOS_ARCHIVE, EPEL_RELEASE, EPEL_ARCHIVE] {
+        assert!(manual.contains(command) && distribution.contains(command), "{command}");
+    }
+}
+
+#[test]
+fn a_dry_run_without_an_answer_is_not_a_success() {
+    let mut bench = Bench::new();
+    bench.answer("a1", |question| match question {
+        Question::Install(_) => Answer::Failed { status: 143, said: "no response within 240 s".to_owned() },
+        Question::Resolve(_) => Answer::Bytes(b"10.0.0.1\n10.0.0.11\n10.0.0.12\n".to_vec()),
+        _ => Answer::Bytes(Vec::new()),
+    });
+    let found = bench.findings();
+    assert!(found.starts_with("warn transaction a1: ") && found.contains("within 240 s"), "{found}");
+}

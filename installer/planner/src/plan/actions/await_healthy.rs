@@ -67,8 +67,9 @@ pub(super) fn ask(HealthCheck { address, port, probe }: &HealthCheck, sign: Opti
             fetch("", &format!("http://{address}:{port}{path}"), sign.or(contains.as_deref()))
         }
         Probe::Https { path, contains, directory } => {
-            let files =
-                format!(" --cacert {directory}/ca.pem --cert {directory}/cert.pem --key {directory}/key.pem");
+            let files = format!(
+                " --tlsv1.2 --cacert {directory}/ca.pem --cert {directory}/cert.pem --key {directory}/key.pem"
+            );
             fetch(&files, &format!("https://{address}:{port}{path}"), sign.or(contains.as_deref()))
         }
         Probe::Line { send, contains } => format!(

@@ -41,6 +41,7 @@ mod set_system;
 mod start;
 mod start_containers;
 mod stop;
+mod test_firewall;
 mod unset_system;
 mod upload;
 mod write_block;
@@ -84,6 +85,7 @@ pub use start::Start;
 pub use start_containers::StartContainers;
 pub(super) use start_containers::noting as noting_containers;
 pub use stop::Stop;
+pub use test_firewall::TestFirewall;
 pub use unset_system::UnsetSystem;
 pub use upload::{Upload, cached_name};
 pub use write_block::WriteBlock;
@@ -117,6 +119,8 @@ pub enum Action {
     Publish(Publish),
     /// Changes packages in a single transaction.
     Packages(Packages),
+    /// Has the kernel check a table like the firewall's, and changes nothing.
+    TestFirewall(TestFirewall),
     /// Keeps `dnf upgrade` and `yum update` from replacing packages.
     Hold(Hold),
     /// Writes a file, atomically.
@@ -275,6 +279,7 @@ macro_rules! kind {
             Action::Upload($kind) => $kind,
             Action::Publish($kind) => $kind,
             Action::Packages($kind) => $kind,
+            Action::TestFirewall($kind) => $kind,
             Action::Hold($kind) => $kind,
             Action::WriteFile($kind) => $kind,
             Action::RemoveFile($kind) => $kind,

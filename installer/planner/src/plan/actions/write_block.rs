@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use config::desired::BlockText;
 use model::{Digest, HostName, HostPath, UnitName};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -21,7 +22,7 @@ pub struct WriteBlock {
     pub diff: Option<String>,
     /// The block's lines.
     #[serde(skip)]
-    pub content: Payload<str>,
+    pub content: Payload<BlockText>,
     /// The running units that the plan restarts.
     #[serde(skip)]
     pub restarts: Payload<[UnitName]>,
@@ -51,7 +52,8 @@ impl ActionKind for WriteBlock {
     }
 
     fn remote(&self, run: &str) -> Remote<'_> {
-        let record = FileRecord::new("block", &self.path).content(self.content.get());
+        let content = self.content.get().joined();
+        let record = FileRecord::new("block", &self.path).content(&content);
         record.remote(run, self.restarts.get())
     }
 

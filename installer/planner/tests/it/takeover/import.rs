@@ -198,7 +198,7 @@ fn each_host_keeps_its_fully_qualified_name() {
         let hosts = testkit::fixtures::rendered(&text, &Data::built_in()).unwrap();
         let blocks = hosts.iter().flat_map(|host| host.blocks.values());
         assert_eq!(
-            Vec::from_iter(blocks.filter_map(|block| block.content.lines().next())),
+            Vec::from_iter(blocks.filter_map(|block| block.content.parts()[0].lines().next())),
             [
                 "10.0.0.1 master-1.example.org master-1",
                 "10.0.0.11 agent-1.lab.example.org agent-1",
@@ -231,7 +231,7 @@ fn a_sites_agent_keeps_a_name_from_a_reverse_lookup() {
     let first_line = |edits: Edits<'_>, calico_only: bool| {
         let text = imported(&site(edits), calico_only).text;
         let hosts = testkit::fixtures::rendered(&text, &Data::built_in()).unwrap();
-        hosts[2].blocks.values().flat_map(|block| block.content.lines()).next().unwrap().to_owned()
+        hosts[2].blocks.values().flat_map(|block| block.content.parts()[0].lines()).next().unwrap().to_owned()
     };
     let (no_flag, renamed) =
         (("MESOS_HOSTNAME=", "OTHER="), (r#""hostname": "agent-2""#, r#""hostname": "ip-12.cloud""#));
