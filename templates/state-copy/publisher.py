@@ -7,6 +7,7 @@ Mesos-DNS keeps its records if a response is not JSON, and tries the next master
 
 import argparse
 import asyncio
+import collections
 import contextlib
 import gc
 import gzip
@@ -14,10 +15,11 @@ import http.client
 import json
 import os
 import re
+import socket
 import ssl
 import threading
 import time
-from typing import Any, Dict, List, Optional, Set
+from typing import Any, Deque, Dict, List, Optional, Set
 
 Json = Dict[str, Any]
 
@@ -37,6 +39,12 @@ FOLLOWER_TIMEOUT = 30
 # Masters exit if they cannot recover the registry within a minute, so a new one may be first used after their second start.
 NEW_REGISTRY_AGE = 120
 
+# With the connections that are just being accepted or closed, this stays below the usual limit of 1,024 descriptors.
+MAX_CONNECTIONS = 512
+ACCEPTS_AT_ONCE = 32
+BACKLOG = 1024
+MAX_LOG_LINES_PER_MINUTE = 20
+MAX_LOG_LINE_LENGTH = 300
 MAX_REQUEST_BYTES = 8192
 STATE_PATH = "/master/state.json"
 ADDRESS_LABELS = ("Docker.NetworkSettings.IPAddress", "MesosContainerizer.NetworkSettings.IPAddress")
@@ -45,6 +53,22 @@ NETWORK_ERRORS = (OSError, http.client.HTTPException)
 
 class Withheld(Exception):
     """The reason why this host has no copy."""
+
+
+class Log:
+    """Limits what clients and a flapping master can write to the journal."""
+
+    def __init__(self) -> None:
+        self.times: Deque[float] = collections.deque(maxlen=MAX_LOG_LINES_PER_MINUTE)
+
+    def write(self, line: str) -> bool:
+        """Returns whether the line was written."""
+        now = time.monotonic()
+        if len(self.times) == self.times.maxlen and now - self.times[0] < 60:
+            return False
+        self.times.append(now)
+        print(line[:MAX_LOG_LINE_LENGTH], flush=True)
+        return True
 
 
 def pick(source: Json, *keys: str) -> Json:
@@ -127,7 +151,8 @@ class Publisher:
         self.options = options
         self.election: Optional[Election] = None
         self.compressed: Optional[bytes] = None
-        self.status = "it has not read the master's state yet"
+        self.status = self.logged_status = "it has not read the master's state yet"
+        self.log = Log()
         # Whether Mesos-DNS may start: a master has had a copy since this program started.
         self.is_ready = False
         # When any master last had a copy: by the wall clock, for comparison with a file, and by the monotonic one.
@@ -149,10 +174,18 @@ class Publisher:
                 raise Withheld(f"the master responds with status {response.status}")
             return json.loads(response.read().decode(errors="replace")) if response.status == 200 else None
 
-    def has_new_registry(self, elected_time: float) -> bool:
-        """A new registry lists the agents that have returned so far, and so always looks complete. LevelDB never rewrites LOCK."""
+    def registry_time(self) -> float:
+        """A time at or after the creation of the registry. LevelDB never rewrites LOCK."""
         try:
-            created = os.stat(os.path.join(self.options.work_dir, "replicated_log/LOCK")).st_mtime
+            return os.stat(os.path.join(self.options.work_dir, "replicated_log/LOCK")).st_mtime
+        except PermissionError:
+            # The master's umask closes the registry's directory, whose creation changed its parent.
+            return os.stat(self.options.work_dir).st_mtime
+
+    def has_new_registry(self, elected_time: float) -> bool:
+        """A new registry lists the agents that have returned so far, and so always looks complete."""
+        try:
+            created = self.registry_time()
         except OSError:
             return True
         return created > max(self.published_time, elected_time - NEW_REGISTRY_AGE)
@@ -195,8 +228,8 @@ class Publisher:
             status = f"the master does not respond ({type(error).__name__})"
         except (ValueError, LookupError, TypeError, AttributeError) as error:
             status = f"the master's response is invalid ({type(error).__name__}: {error})"
-        if status != self.status:
-            print(status, flush=True)
+        if status != self.logged_status and self.log.write(status):
+            self.logged_status = status
         self.compressed, self.status = compressed, status
 
     def peer_publishes(self, peer: str) -> bool:
@@ -245,12 +278,17 @@ def respond(publisher: Publisher, request: str) -> bytes:
 class Connection(asyncio.Protocol):
     """Serves one request. With http.server, readers would cost more CPU time than making the copy."""
 
-    def __init__(self, publisher: Publisher) -> None:
+    def __init__(self, publisher: Publisher, connections: Dict["Connection", Any]) -> None:
         self.publisher = publisher
+        # The transports of all open connections, oldest first.
+        self.connections = connections
         self.request = ""
 
     def connection_made(self, transport: Any) -> None:
-        self.transport = transport
+        # Closing the new connection instead would let idle clients lock out the readers.
+        if len(self.connections) >= MAX_CONNECTIONS:
+            self.connections.pop(next(iter(self.connections))).abort()
+        self.transport = self.connections[self] = transport
         self.timer = asyncio.get_event_loop().call_later(READER_TIMEOUT, transport.abort)
 
     def data_received(self, data: bytes) -> None:
@@ -262,15 +300,24 @@ class Connection(asyncio.Protocol):
             self.transport.close()
 
     def connection_lost(self, _: Optional[Exception]) -> None:
+        self.connections.pop(self, None)
         self.timer.cancel()
 
 
 def serve(publisher: Publisher) -> int:
     """Serves in a thread, and returns the port."""
     loop, options = asyncio.new_event_loop(), publisher.options
-    server = loop.run_until_complete(loop.create_server(lambda: Connection(publisher), options.listen, options.port, backlog=1024))
+    log = Log()
+    loop.set_exception_handler(lambda _, context: log.write(f"{context['message']}: {context.get('exception')!r}"))
+    listener = socket.socket(socket.AF_INET6 if ":" in options.listen else socket.AF_INET)
+    listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    listener.bind((options.listen, options.port))
+    connections: Dict[Connection, Any] = collections.OrderedDict()
+    # asyncio accepts its whole backlog before a connection can be counted, so the kernel's is set afterwards.
+    loop.run_until_complete(loop.create_server(lambda: Connection(publisher, connections), sock=listener, backlog=ACCEPTS_AT_ONCE))
+    listener.listen(BACKLOG)
     threading.Thread(target=loop.run_forever, daemon=True).start()
-    return int(server.sockets[0].getsockname()[1])
+    return int(listener.getsockname()[1])
 
 
 def main() -> None:

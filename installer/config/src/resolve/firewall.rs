@@ -58,11 +58,12 @@ impl FilteredPort<'_> {
         !self.roles.contains(ROLE) && self.roles.iter().any(|role| host.has(role))
     }
 
-    /// Whether `agent` keeps its users other than root from this port on other hosts. It cannot if it is a member of the
-    /// same ensemble, because ZooKeeper and etcd do not run as root.
+    /// Whether `agent` keeps its users other than root from this port on other hosts. It cannot if it runs one of the
+    /// service's peers, because ZooKeeper, etcd and `state-copy` do not run as root.
     pub fn is_root_only_on(&self, agent: &ClusterHost) -> bool {
-        let is_member = self.role.ensemble.is_some() && agent.has(self.role.name.as_str());
-        !self.admits_remote_tasks && !is_member
+        let role = self.role.name.as_str();
+        let is_peer = (self.role.ensemble.is_some() || role == "state-copy") && agent.has(role);
+        !self.admits_remote_tasks && !is_peer
     }
 }
 

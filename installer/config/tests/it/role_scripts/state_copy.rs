@@ -122,3 +122,17 @@ fn a_host_reports_its_own_stale_names_unless_a_master_explains_them() {
         );
     }
 }
+
+#[test]
+fn a_master_that_is_an_agent_reaches_its_peers_without_root() {
+    let inventory = with_copy().replace(r#""state-copy"]"#, r#""state-copy", "agent"]"#);
+    let hosts = rendered(&format!("access.firewall = 'nftables'\n{inventory}"), &Data::built_in()).unwrap();
+    let file =
+        |host: &DesiredHost, path: &str| host.files[&path.parse::<HostPath>().unwrap()].content.to_string();
+    assert!(file(&hosts[0], "/etc/systemd/system/state-copy.service").contains("\nUser=daemon\n"));
+    let rejects_users = |host| {
+        let rules = file(host, config::desired::firewall::RULES_FILE);
+        rules.split("chain ").any(|chain| chain.starts_with("local_users") && chain.contains("dport 5053"))
+    };
+    assert_eq!([&hosts[0], &hosts[3]].map(rejects_users), [false, true]);
+}

@@ -4,9 +4,11 @@ The master's responses follow `Master::Http::state`, src/common/http.cpp and `Re
 """
 
 import argparse
+import contextlib
 import gzip
 import http.client
 import http.server
+import io
 import json
 import os
 import pathlib
@@ -17,6 +19,7 @@ import tempfile
 import threading
 import types
 import unittest
+import unittest.mock
 
 program = types.ModuleType("publisher")
 exec(pathlib.Path(sys.argv.pop()).read_text(), program.__dict__)
@@ -196,6 +199,34 @@ class Publishing(unittest.TestCase):
             self.assertEqual(self.after(0), ["web.1"])
             slow.sendall(b"\r\n")
             self.assertIn(b"it is ready", slow.recv(999))
+
+    def test_the_oldest_idle_connections_make_room_for_readers(self):
+        with unittest.mock.patch.multiple(program, MAX_CONNECTIONS=8, READER_TIMEOUT=600), contextlib.ExitStack() as stack:
+            idle = [stack.enter_context(socket.create_connection(("127.0.0.1", self.options.port), 30)) for _ in range(20)]
+            self.assertEqual(self.after(0), ["web.1"])
+            self.assertEqual([connection.recv(1) for connection in idle[:13]], [b""] * 13)
+            idle[13].sendall(b"GET /health HTTP/1.0\r\n\r\n")
+            self.assertIn(b"it is ready", idle[13].recv(999))
+
+    def test_a_flapping_master_logs_little_and_then_its_last_status(self):
+        with contextlib.redirect_stdout(io.StringIO()) as log:
+            for response in [self.state, 503] * 15 + [403]:
+                self.master.state = response
+                self.after(1)
+            self.assertEqual(len(log.getvalue().splitlines()), 20)
+            self.after(60)
+        self.assertIn("denies", log.getvalue().splitlines()[-1])
+
+    def test_a_closed_registry_is_as_old_as_the_work_directory(self):
+        def stat(path):
+            if "replicated_log" in path:
+                raise PermissionError
+            return os.stat(path)
+
+        with unittest.mock.patch.object(program, "os", types.SimpleNamespace(stat=stat, path=os.path)):
+            for changed, is_new in ((0, False), (self.now, True)):
+                os.utime(self.options.work_dir, (changed, changed))
+                self.assertEqual(self.publisher.has_new_registry(self.now), is_new)
 
     def test_only_a_healthy_task_hides_others_of_its_name(self):
         self.tasks += [task("web.2", healthy=False), task("db.1"), task("web.3", "TASK_KILLING", healthy=True)]
