@@ -135,6 +135,7 @@ fn validate_lists_the_defaults_that_an_earlier_inventory_is_missing() {
       [vars] docker_only_mesos_dns = true
       [vars] marathon_options = { mesos_role = "marathon" }
       [vars] mesos_hardening = true
+      [vars] mesos_agent_docker_stop_delay = "2s"
       [vars] mesos_dns_refresh = "1s"
       [vars] mesos_dns_timeout = "1s"
       [vars] mesos_dns_ttl = "1s"
