@@ -7,6 +7,7 @@ mod boot;
 mod dead_members;
 mod distributions;
 mod docker_socket;
+mod docker_stop;
 mod election;
 mod firewall;
 mod firewalld;
@@ -23,6 +24,7 @@ mod reservations;
 mod resolvers;
 mod site_agent;
 mod state_copy;
+mod task_path;
 mod watchdog;
 
 use std::fs::Permissions;

@@ -90,14 +90,20 @@ def free_addresses(request: Json) -> List[str]:
     pool = ipaddress.IPv4Network(request["pool"])
     blocks = pool.num_addresses // BLOCK_SIZE
     first, pair = divmod(request["number"], PAIRS_PER_BLOCK)
+    last_first: List[List[str]] = []
     for block in range(first, first + min(blocks, 64)):
         base = pool[(-1 - block) % blocks * BLOCK_SIZE]
         node = etcd(request["etcd"], "GET", f"ipam/v2/assignment/ipv4/block/{base}-26", quorum="true")
         free = json.loads(node["value"])["unallocated"] if node else list(range(BLOCK_SIZE))
-        last_half = free[::-1][: len(free) // 2]
-        if len(last_half) >= 2 * pair + 2:
-            return [str(base + offset) for offset in last_half[2 * pair : 2 * pair + 2]]
-    raise Untested(f"too few addresses of {pool} are free")
+        last_first.append([str(base + offset) for offset in reversed(free)])
+        if len(free) // 2 >= 2 * pair + 2:
+            return last_first[-1][2 * pair : 2 * pair + 2]
+    # In a small pool, agents may share a pair: each has its own routes to it.
+    ranked = sorted((rank, address) for block_free in last_first for rank, address in enumerate(block_free))
+    if len(ranked) < 2:
+        raise Untested(f"too few addresses of {pool} are free")
+    start = 2 * (request["number"] % max(1, len(ranked) // 4))
+    return [address for _, address in ranked[start : start + 2]]
 
 
 def check_errno(result: int) -> None:
