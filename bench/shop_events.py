@@ -27,7 +27,6 @@ UNITS = {"master": ["zookeeper", "etcd", "mesos-master", "marathon"], "agent": [
 ERASE = "systemctl stop marathon mesos-master etcd zookeeper && rm -rf /var/lib/etcd/* /var/lib/zookeeper /var/lib/mesos"
 # Each command's approximate duration in seconds, within which it is killed.
 DURATIONS = {"apply": 25, "reboot": 25, "apps launch": 12, "apps recover": 15, "backup": 4, "restore": 40}
-LEAK = re.compile(r"`apply` would: set leaked-addresses to `none` because it is `[^`]*`")
 
 
 def findings(said: str, name: str) -> list[dict[str, str]]:
@@ -243,13 +242,6 @@ def follow_volume_advice(events: Events, said: str) -> bool:
     return bool(advice)
 
 
-def has_only_leaks(said: str) -> bool:
-    """Whether `verify` fails only for leaked addresses. net-modules leaks the address of a task that outlives a restart of its agent."""
-    events = [json.loads(line) for line in said.splitlines() if line.startswith("{")]
-    failed = [event for event in events if event["type"] == "check" and not event["ok"] and event["level"] != "warned"]
-    return bool(failed) and all(LEAK.fullmatch(event["seen"]) for event in failed)
-
-
 def settle(events: Events, is_fault: bool) -> None:
     """Follows the tool's advice until the shop is whole and `verify` passes."""
     shop, deadline = events.shop, time.time() + (RECOVERY if is_fault else 60)
@@ -263,10 +255,10 @@ def settle(events: Events, is_fault: bool) -> None:
         time.sleep(1)
     shop.check_disks()
     status, said = shop.run("verify")
-    if status != 0 and (is_fault or has_only_leaks(said)):
+    if status != 0 and is_fault:
         # The one command of the manual: it waits for the services, and releases the addresses of exited tasks.
         shop.must("apply", "--yes")
-        events.notes.append("`apply`" if is_fault else "`apply` for a leaked address")
+        events.notes.append("`apply`")
         status, said = shop.run("verify")
     # A command must announce a loss before it begins, so a later warning does not excuse one.
     for name in DATABASES.keys() - events.abandoned if not is_fault else []:

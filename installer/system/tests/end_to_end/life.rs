@@ -73,8 +73,9 @@ fn second_apply(lab: &Lab) {
                 "{status}"
             );
             // These are files of their roles, and in no package.
-            let is_file =
-                ["etcd-relay.service", "marathon-watchdog.service"].iter().any(|it| service["name"] == *it);
+            let is_file = ["address-cleanup.service", "etcd-relay.service", "marathon-watchdog.service"]
+                .iter()
+                .any(|it| service["name"] == *it);
             assert_eq!(service["version"].is_string(), !is_file, "{status}");
         }
     }

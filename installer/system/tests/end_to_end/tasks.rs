@@ -67,11 +67,10 @@ fn the_address_of_a_task_that_outlived_its_agent_is_released(lab: &Lab, address:
     for agent in ["agent-1", "agent-2"] {
         lab.eventually_on(agent, "the end of the tasks' interfaces", "! ip -o link | grep ': cali'");
     }
-    let found = lab.run("verify", &[]).exit(1).to_string();
-    assert!(found.contains("leaked-addresses"), "{found}");
-    let plan = Value::from(lab.run("plan", &[]).exit(0).events).to_string();
-    assert!(plan.contains(address), "{plan}");
-    lab.apply().exit(0);
+    let release = format!("journalctl -u address-cleanup | grep -F -w 'releasing {address}'");
+    eventually("the release of the address", LIMIT, || {
+        so(["agent-1", "agent-2"].iter().any(|agent| lab.try_on(agent, &release).0 == 0), address)
+    });
     lab.run("verify", &[]).exit(0);
 }
 

@@ -1,32 +1,81 @@
-//! Which addresses of Mesos containers count as leaked.
+//! Which addresses of Mesos containers count as leaked, and when they are released.
 
 use serde_json::json;
 
 use crate::role_scripts::{Place, host};
 
-#[test]
-fn an_address_is_leaked_once_the_running_agent_has_finished_with_its_container() {
+const RUN: &str = "slaves/s/frameworks/f/executors/e/runs/c1";
+const RELEASE: &str = "bash /var/lib/leaked-addresses --release";
+
+/// An agent with the endpoint of an exited container. The plugin deletes the endpoint, and logs its calls.
+fn agent() -> Place {
     let place = Place::new();
-    let agent = host("a1", "", |_| ());
+    let root = place.path(".").display().to_string();
+    let agent =
+        host("a1", &format!("calico_mesos_command = '{}'", place.path("bin/plugin").display()), |_| ());
     for (path, file) in agent.files.iter() {
         if let Some(name) = path.as_str().strip_prefix("/usr/local/libexec/calico-mesos-install/") {
-            let text =
-                file.content.to_string().replace("/etc/mesos-slave", place.path(".").to_str().unwrap());
-            fs_err::write(place.path(name), text).unwrap();
+            let paths = ["/etc/mesos-slave/", "/var/lib/calico-mesos-install/", "/run/leaked-"];
+            let moved = |text: String, path: &&str| text.replace(path, &format!("{root}/"));
+            fs_err::write(place.path(name), paths.iter().fold(file.content.to_string(), moved)).unwrap();
         }
     }
     let endpoint = json!({"key": "/workload/mesos/c1/endpoint/0123456789ab", "value": r#"{"ipv4_nets": ["192.168.0.7/32"]}"#});
     let listed = json!({"action": "get", "node": {"nodes": [{"nodes": [{"nodes": [endpoint]}]}]}});
-    place.program("curl", &format!("printf %s '{listed}'"));
+    fs_err::write(place.path("listed"), listed.to_string()).unwrap();
+    place.program("curl", &format!("cat {root}/listed"));
+    place.program("plugin", &format!(r#"cat >>{root}/calls; echo '{{"errorCode": 100}}' >{root}/listed"#));
     place.program("systemctl", "echo MainPID=7");
     place.program("ps", "echo 3600");
-    let run = "slaves/s/frameworks/f/executors/e/runs/c1";
-    place.says(&format!("cd /var/lib && pwd >work_dir && mkdir -p {run} meta/{run}"));
+    place.says("cd /var/lib && pwd >work_dir && touch calls");
+    place
+}
+
+fn releases(place: &Place) -> usize {
+    place.says("cat /var/lib/calls").matches("cleanup").count()
+}
+
+#[test]
+fn an_address_is_leaked_once_the_running_agent_has_finished_with_its_container() {
+    let place = agent();
+    place.says(&format!("cd /var/lib && mkdir -p {RUN} meta/{RUN}"));
 
     let leaked = || place.says("bash /var/lib/leaked-addresses");
     assert_eq!(leaked(), "", "the agent is about to release it");
     for (finished, expected) in [("1 hour", ""), ("1 minute ago", "192.168.0.7")] {
-        place.says(&format!("touch -d '{finished}' /var/lib/meta/{run}/executor.sentinel"));
+        place.says(&format!("touch -d '{finished}' /var/lib/meta/{RUN}/executor.sentinel"));
         assert_eq!(leaked(), expected, "{finished}");
+    }
+}
+
+#[test]
+fn concurrent_callers_release_an_address_once() {
+    let place = agent();
+    place.says(&format!("for _ in 1 2 3 4 5 6; do {RELEASE} & done; wait"));
+    assert_eq!(releases(&place), 1);
+    assert_eq!(place.says("stat -c %a /var/lib/addresses.lock"), "600");
+}
+
+#[test]
+fn nothing_is_released_during_a_restore_or_after_a_failed_query() {
+    let restore = format!("mkdir pending && touch pending/{}", facts::RESTORE_MARK);
+    let failing = ["curl", "systemctl", "ps"].map(|program| format!("echo 'exit 1' >bin/{program}"));
+    for fault in
+        [&failing[..], &[restore, "rm work_dir".to_owned(), "truncate -s 99 listed".to_owned()]].concat()
+    {
+        let place = agent();
+        place.says(&format!("cd /var/lib && {fault}"));
+        assert_eq!((place.run(RELEASE).0, releases(&place)), (false, 0), "{fault}");
+    }
+}
+
+#[test]
+fn the_service_releases_addresses_only_with_a_program_that_takes_the_lock() {
+    for (edit, expected) in [("", 1), ("/flock/d", 0)] {
+        let place = agent();
+        place.program("sleep", "kill $PPID");
+        place.says(&format!("cd /var/lib && sed -i '{edit}' leaked-addresses && chmod +x leaked-addresses"));
+        place.says("bash /var/lib/address-cleanup");
+        assert_eq!(releases(&place), expected, "{edit}");
     }
 }

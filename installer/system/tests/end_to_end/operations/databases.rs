@@ -39,8 +39,11 @@ pub(super) fn wait_for_their_data(lab: &Lab) {
 
     lab.apps("remove", &["/shop"]).exit(0);
     lab.await_tasks(0);
-    // It releases the addresses of tasks that were older than the agent.
-    lab.apply().exit(0);
+    // The tasks were older than the agent, which therefore has not released their addresses.
+    eventually("the release of the addresses", LIMIT, || {
+        let plan = lab.run("plan", &["--detailed-exitcode"]);
+        so(plan.status == 0, plan.to_string())
+    });
 }
 
 /// The shop's definition, for a cluster with one agent and without the shop's Docker network.
