@@ -134,6 +134,24 @@ impl Change {
         written.chain(self.removed.iter().map(|group| (group, None))).map(of_group).collect()
     }
 
+    /// The stored rules that the change removes, each with its group. A rule that only moves within its list stays.
+    pub fn removed_rules(&self, stored: &Stored) -> Vec<String> {
+        let nothing = Profile::default();
+        let written = self.written.iter().map(|(group, profile)| (group, profile));
+        let mut removed = Vec::new();
+        for (group, new) in written.chain(self.removed.iter().map(|group| (group, &nothing))) {
+            let old = stored.policy.profiles.get(group).unwrap_or(&nothing);
+            for direction in Direction::ALL {
+                let rules = old.rules(direction).iter().filter(|rule| !new.rules(direction).contains(rule));
+                removed.extend(rules.map(|rule| format!("{group}: {direction} {rule}")));
+            }
+            removed.extend(
+                stored.foreign.get(group).into_iter().flatten().map(|part| format!("{group}: {part}")),
+            );
+        }
+        removed
+    }
+
     /// The connections that the change blocks, followed by those that it newly allows. Each task is assumed to be in a
     /// single group.
     pub fn effects(&self, before: &Policy, site: &Site) -> Vec<Effect> {

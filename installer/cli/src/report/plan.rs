@@ -54,7 +54,7 @@ fn brief(plan: &HostPlan) -> Vec<String> {
     for step in &changes {
         match Routine::of(&step.action).filter(|_| changes.len() > LISTED) {
             Some((routine, count)) => *counts.entry(routine).or_default() += count,
-            None => lines.push(line(step)),
+            None => lines.push(line(step) + &removed_rules(&step.action)),
         }
     }
     if let Some(first) = counts.keys().next() {
@@ -63,6 +63,13 @@ fn brief(plan: &HostPlan) -> Vec<String> {
         lines.insert(0, format!("  {} {counted}\n", mark(sign)));
     }
     lines
+}
+
+/// A rule that was added by hand is recorded nowhere else, so a plan without diffs lists each one that it removes.
+fn removed_rules(action: &Action) -> String {
+    let Action::SetPolicy(policy) = action else { return String::new() };
+    let rules = policy.removed_rules.try_get().unwrap_or_default().iter();
+    rules.map(|rule| format!("  {} remove from {}\n", mark(Sign::Remove), indented(rule, 6))).collect()
 }
 
 /// The kinds of change that occur dozens of times in an installation or a reset, and that a brief plan may therefore
@@ -173,6 +180,18 @@ mod tests {
             assert!(plain(&text).contains(expected), "{text}");
         }
         assert_eq!(json!(plan)["steps"][LISTED]["deletes"], deletes);
+    }
+
+    #[test]
+    fn a_brief_plan_lists_each_removed_rule() {
+        let step = json!({
+            "action": "set-policy", "written": [], "removed": [], "diff": "", "effects": [], "reason": "why"
+        });
+        let mut plan: HostPlan = serde_json::from_value(json!({ "host": "a", "steps": [step] })).unwrap();
+        let Action::SetPolicy(policy) = &mut plan.steps[0].action else { panic!("{plan:?}") };
+        policy.removed_rules = planner::plan::Payload::new(vec!["netgroup db: inbound allow".to_owned()]);
+        let text = plain(&show_brief_plan(&[&plan], &|_| None));
+        assert!(text.contains("\n  - remove from netgroup db: inbound allow\n"), "{text}");
     }
 
     #[test]

@@ -27,6 +27,7 @@ pub(super) fn step(desired: &DesiredHost, facts: &Facts) -> Option<Step> {
         written: change.written.iter().map(|(group, _)| group.clone()).collect(),
         diff: change.diff(stored) + &described(&effects),
         effects,
+        removed_rules: Payload::new(change.removed_rules(stored)),
         obstacles: Payload::new(change.obstacles(stored)),
         script: Payload::new(desired.program.write(&change.written, &change.removed)),
         removed: change.removed,
@@ -44,6 +45,8 @@ pub(crate) fn compare_with_present(action: &mut SetPolicy, desired: &DesiredHost
     let stored = present.stored_policy().ok();
     let change = desired.change(present.earlier_groups(), stored);
     action.effects = stored.map(|stored| change.effects(&stored.policy, &desired.site)).unwrap_or_default();
+    action.removed_rules =
+        Payload::new(stored.map(|stored| change.removed_rules(stored)).unwrap_or_default());
     action.diff = match stored {
         Some(stored) => change.diff(stored) + &described(&action.effects),
         None => change.diff(&Stored::default()),

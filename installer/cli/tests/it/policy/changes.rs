@@ -64,6 +64,26 @@ fn a_change_shows_its_rules_and_connections() {
 }
 
 #[test]
+fn a_change_lists_the_rules_that_it_removes() {
+    let earlier = desired("networks.shop = {}").applied(&Applied::new(), None);
+    let change =
+        desired("netgroups.db.inbound = []\nnetgroups.odd.inbound = []").change(&earlier, Some(&stored()));
+    let removed = change.removed_rules(&stored());
+    assert!(
+        removed.iter().any(|rule| rule.starts_with("netgroup odd: ") && rule.contains("src_selector")),
+        "{removed:?}"
+    );
+    assert_eq!(
+        Vec::from_iter(removed.iter().filter(|rule| !rule.starts_with("netgroup odd"))),
+        [
+            "netgroup db: inbound allow tcp from netgroup web to ports 5432,6000:6010",
+            "network shop: inbound allow from network shop",
+            "network shop: outbound allow"
+        ]
+    );
+}
+
+#[test]
 fn a_permission_that_moves_is_written_before_it_is_taken_away() {
     let moved = desired(
         "netgroups.db.inbound = []\nnetgroups.web.inbound = ['allow from netgroup web', 'allow tcp']",

@@ -22,6 +22,9 @@ pub struct SetPolicy {
     pub diff: String,
     /// The connections that the change blocks or allows.
     pub effects: Vec<Effect>,
+    /// The rules that `diff` removes, for the form of a plan that has no diffs.
+    #[serde(skip)]
+    pub removed_rules: Payload<[String]>,
     /// The conflicts that prevent the change. The `policy` check reports them.
     #[serde(skip)]
     pub obstacles: Payload<[Obstacle]>,
