@@ -58,7 +58,7 @@ impl Sample {
     }
 
     /// Whether `wanted` is this sample's name, with or without the containerizer suffix such as `-docker`.
-    pub(super) fn is(&self, wanted: &str) -> bool {
+    pub fn is(&self, wanted: &str) -> bool {
         let suffix =
             self.containerizer.as_ref().map(|containerizer| format!("-{containerizer}")).unwrap_or_default();
         self.name == wanted || self.name.strip_suffix(&suffix) == Some(wanted)

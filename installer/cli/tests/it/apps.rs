@@ -266,6 +266,8 @@ fn definitions_are_written_and_refused_without_a_host() {
     fs_err::write(directory.join("bad.json"), "\u{feff}[{\"id\": \"a\"}, {\"id\": \"b\"}]").unwrap();
     refused(&["apps", "launch", "i.toml", "--file", "bad.json"], "bad.json: the app b has 1 error");
     refused(&["apps", "launch", "i.toml"], "SAMPLE");
+    refused(&["apps", "launch", "i.toml", "app.json"], "pass `--file app.json`");
+    refused(&["apps", "launch", "i.toml", "strs-docker"], "did you mean `stars-docker`?");
 }
 
 #[test]

@@ -9,7 +9,7 @@ use crate::commands::{Common, Exit, Failure};
 use crate::report::eprintln;
 use apps::commands::{self, DeployOptions, LaunchOptions};
 use apps::{Catalogue, Definitions};
-use model::diagnostic::{Diagnostics, Explanation, Source};
+use model::diagnostic::{Diagnostics, Explanation, Source, suggestion};
 
 pub(super) fn launch(common: &Common, args: &LaunchArgs) -> Result<Exit, Failure> {
     // Reject invalid definitions before contacting any host.
@@ -17,6 +17,13 @@ pub(super) fn launch(common: &Common, args: &LaunchArgs) -> Result<Exit, Failure
     args.file.iter().try_for_each(|file| read(file, &mut definitions))?;
     definitions.notes.iter().for_each(|note| eprintln!("note: {note}"));
     let catalogue = Catalogue::load(&common.data()?).map_err(Failure::usage)?;
+    if let Some(name) = args.samples.iter().find(|name| !catalogue.iter().any(|sample| sample.is(name))) {
+        let help = match name.ends_with(".json") || Utf8Path::new(name).exists() {
+            true => format!("to launch the definitions in a file, pass `--file {name}`"),
+            false => suggestion(name, "samples", catalogue.iter().map(|sample| sample.name.as_str())),
+        };
+        return Err(Failure::usage(Explanation::new(format!("unknown sample application `{name}`"), help)));
+    }
     let options = LaunchOptions {
         deploy: args.deploy.options(),
         keeps_instances: args.keep_instances,
