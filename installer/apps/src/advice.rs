@@ -100,7 +100,7 @@ pub fn networks(app: &Value) -> impl Iterator<Item = &str> {
     all.filter_map(Value::as_str).filter(|name| !BUILT_IN.contains(name))
 }
 
-fn items(list: &Value) -> &[Value] {
+pub(crate) fn items(list: &Value) -> &[Value] {
     list.as_array().map_or(&[], Vec::as_slice)
 }
 

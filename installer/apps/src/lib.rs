@@ -9,6 +9,7 @@
 mod addresses;
 mod advice;
 pub mod api;
+pub mod balancer;
 mod catalogue;
 pub mod commands;
 mod condition;

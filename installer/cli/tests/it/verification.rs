@@ -2,6 +2,7 @@
 
 mod addresses;
 mod applications;
+mod balancer;
 mod ending;
 mod tasks;
 
@@ -503,60 +504,4 @@ fn a_service_that_runs_in_another_version_than_its_package_is_found() {
     let mut bare = World::healthy();
     bare.packages.clear();
     assert_eq!(bare.broken().len(), 7, "{:?}", bare.broken());
-}
-
-#[test]
-fn marathon_lb_must_have_the_applications_of_its_groups() {
-    let text = r#"
-        cluster = { name = "t", release = "lab", containerizers = ["mesos"] }
-        packages = { repo = "dist", provided = ["docker"] }
-        hosts = [
-            { name = "m1", address = "10.0.0.1", roles = ["master"] },
-            { name = "lb", address = "10.0.0.2", roles = ["marathon-lb"] },
-        ]
-    "#;
-    let asked = |name: &str| -> Vec<String> { World::of(text).questions(name).iter().map(label).collect() };
-    let (apps, config) = ("/v2/apps?embed=apps.tasks&embed=apps.lastTaskFailure", "/_haproxy_getconfig");
-    assert!(asked("m1").contains(&apps.to_owned()) && asked("lb").contains(&config.to_owned()));
-    let judged = |of_marathon: Value, of_balancer: Answer| {
-        let mut world = World::of(text);
-        world.says("m1", apps, http(&json!({"apps": of_marathon})));
-        world.says("lb", config, of_balancer);
-        let check = world.checks().into_iter().find(|check| check.name == "marathon-lb-apps").unwrap();
-        let waits = !settling(&world.cluster, std::slice::from_ref(&check)).is_empty();
-        assert_eq!(check.host.unwrap().as_str(), "lb");
-        (check.level, check.seen, waits)
-    };
-    let config = |body: &str| self::text(&format!("HTTP/1.0 200 OK\r\n\r\n{body}"));
-    let web = json!({"id": "/shop/web", "labels": {"HAPROXY_GROUP": "external"}, "ports": [20005],
-        "tasks": [{"host": "a1", "ports": [31000]}]});
-    let own = json!({"id": "/own", "labels": {"HAPROXY_0_GROUP": "internal,external"},
-        "ipAddress": {"discovery": {"ports": [{"number": 80}]}}, "tasks": [{"ipAddresses": [{"ipAddress": "192.168.0.1"}]}]});
-    // Applications in another group, without a task, without a port, and with a task that has no address yet.
-    let others = [
-        json!({"id": "/other", "labels": {"HAPROXY_GROUP": "internal"}, "ports": [1], "tasks": [{}]}),
-        json!({"id": "/idle", "labels": {"HAPROXY_GROUP": "external"}, "ports": [1], "tasks": []}),
-        json!({"id": "/portless", "labels": {"HAPROXY_GROUP": "external"}, "ports": [], "tasks": [{}]}),
-        json!({"id": "/staging", "labels": {"HAPROXY_GROUP": "external"}, "ports": [1], "ipAddress": {}, "tasks": [{}]}),
-    ];
-    let all = |first: &[&Value]| Value::from_iter(first.iter().copied().cloned().chain(others.clone()));
-    let both = "frontend x\nbackend shop_web_20005\n  server a\n\nbackend own_20123\n";
-    let (level, seen, _) = judged(all(&[&web, &own]), config(both));
-    assert_eq!(
-        (level, seen.as_str()),
-        (Level::Passed, "HAProxy has a backend for every application in its groups (2 checked)")
-    );
-    let (level, seen, waits) =
-        judged(all(&[&web, &own]), config("backend shop_web_v2_20005\nbackend own_20123\n"));
-    assert_eq!((level, seen.as_str(), waits), (Level::Failed, "HAProxy has no backend for /shop/web", true));
-    assert_eq!(judged(all(&[]), config("")).0, Level::Skipped);
-    let levels = [json!([]), json!([{"alive": false}]), json!([{"alive": true}])].map(|results| {
-        let mut checked = web.clone();
-        checked["healthChecks"] = json!([{}]);
-        checked["tasks"][0]["healthCheckResults"] = results;
-        judged(all(&[&checked]), config("")).0
-    });
-    assert_eq!(levels, [Level::Skipped, Level::Skipped, Level::Failed]);
-    let (level, _, waits) = judged(all(&[&web]), Answer::Nothing);
-    assert_eq!((level, waits), (Level::Failed, false));
 }

@@ -1,10 +1,11 @@
 //! marathon-lb on a separate host: a task is reached through it, and `verify` checks it. The contracts of
 //! marathon-lb and Mesos-DNS share its cluster.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::contracts;
 use crate::harness::{Lab, Run};
+use testkit::page::Page;
 
 const CONFIG: &str = "curl -sSf http://$(hostname -I | cut -d ' ' -f 1):9090/_haproxy_getconfig";
 /// The answer of the application's task.
@@ -68,6 +69,7 @@ fn marathon_lb_on_a_host_of_its_own() {
     lab.run("plan", &["--detailed-exitcode"]).exit(0);
 
     the_plan_announces_the_update_to_1_15(&mut lab);
+    the_manuals_services_are_served_only_with_their_port_and_rule(&mut lab);
     marathons(&lab, "stop");
     contracts::marathon_lb::holds_for_1_15(&lab);
 }
@@ -91,6 +93,44 @@ fn the_plan_announces_the_update_to_1_15(lab: &mut Lab) {
     assert_eq!(lab.eventually_on("master-1", "a response through the new version", &request), ANSWER);
     let config = lab.on("agent-2", CONFIG);
     assert!(config.contains("option redispatch 1") && config.contains("retry-on"), "{config}");
+}
+
+fn the_manuals_services_are_served_only_with_their_port_and_rule(lab: &mut Lab) {
+    let page = Page::read("docs/using-the-cluster.md".as_ref()).section("a-service-behind-the-load-balancer");
+    let [rules, apps] = &page.blocks[..] else { panic!("{:?}", page.blocks) };
+    lab.inventory.extend(rules.text.parse::<toml::Table>().unwrap());
+    lab.set("cluster", "containerizers", vec!["mesos", "docker"]);
+    lab.set_roles("agent-1", &["agent", "marathon", "task-address-hook"]);
+    lab.set_roles("agent-2", &["marathon-lb", "calico-node"]);
+    // The only agent could not be drained for its new containerizer.
+    lab.apps("remove", &["/web"]).exit(0);
+    lab.await_tasks(0);
+    lab.apply().exit(0);
+    lab.load_images();
+    let mut apps: Value = serde_json::from_str(&apps.text).unwrap();
+    let launched = lab.launch_file(&apps).exit(0);
+    assert!(!launched.stderr.contains("marathon-lb"), "{launched}");
+    for name in ["files", "pages"] {
+        let request = format!("curl -sSf -H 'Host: {name}.example.org' http://{}", lab.address(103));
+        assert_eq!(lab.eventually_on("master-1", "a response of the service", &request), name);
+    }
+    assert_eq!(checks(&lab.run("verify", &[]).exit(0), "marathon-lb-apps")[0]["level"], "passed");
+
+    lab.apps("remove", &["/files", "/pages"]).exit(0);
+    apps[0]["ipAddress"]["groups"] = json!([]);
+    apps[1].as_object_mut().unwrap().remove("ipAddress");
+    (apps[0]["id"], apps[1]["id"]) = (json!("/no-rule"), json!("/no-port"));
+    let (launched, verified) = (lab.launch_file(&apps).exit(0), lab.run("verify", &[]).exit(1));
+    for (id, cause) in
+        [("/no-rule", "no rule in the inventory admits agent-2"), ("/no-port", "the app has no port")]
+    {
+        assert!(
+            launched.stderr.contains(&format!("warning: marathon-lb cannot serve {id}: {cause}")),
+            "{launched}"
+        );
+        verified.assert_check("marathon-lb-apps", "agent-2", &[id, cause]);
+    }
+    lab.apps("remove", &["/no-rule", "/no-port"]).exit(0);
 }
 
 /// The last hop: HAProxy takes a request, by service port and by virtual host, and the task answers it.
