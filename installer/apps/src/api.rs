@@ -246,6 +246,9 @@ pub struct AppState {
     /// The number of running tasks that have not passed their health checks.
     #[serde(skip)]
     unready: usize,
+    /// The number of tasks on unreachable agents, which count neither as running nor as staged.
+    #[serde(skip)]
+    unreachable: u64,
     #[serde(skip)]
     network: Network,
 }
@@ -257,7 +260,7 @@ pub struct Task {
     pub id: String,
     /// The agent that runs the task.
     pub host: String,
-    /// The task's Mesos state, or `TASK_UNREACHABLE` if `apps list` finds its agent unreachable. Null for versions of
+    /// The task's Mesos state, or `TASK_UNREACHABLE` if the command finds its agent unreachable. Null for versions of
     /// Marathon that do not report it.
     pub state: Option<String>,
     /// The task's own IP addresses, if it has any.
@@ -276,12 +279,14 @@ pub struct Task {
 impl From<&App> for AppState {
     fn from(app: &App) -> Self {
         let failure = app.last_task_failure.as_ref();
-        let unreachable = app.unreachable_tasks().filter(|task| task.is_running()).count();
+        let unreachable = app.unreachable_tasks().count() as u64;
+        let were_running = app.unreachable_tasks().filter(|task| task.is_running()).count() as u64;
         Self {
             id: app.id.clone(),
             instances: app.instances,
-            running: app.tasks_running.saturating_sub(unreachable as u64),
-            staged: app.tasks_staged,
+            running: app.tasks_running.saturating_sub(were_running),
+            staged: app.tasks_staged.saturating_sub(unreachable - were_running),
+            unreachable,
             deploying: app.is_deploying(),
             tasks: app.tasks.iter().map(|task| Task::of(task, app.network())).collect(),
             network: app.network(),
@@ -349,14 +354,17 @@ impl AppState {
     }
 
     pub(crate) fn counts(&self) -> String {
-        let Self { instances, running, staged, .. } = self;
-        let waiting = instances.saturating_sub(running.saturating_add(*staged));
+        let Self { instances, running, staged, unreachable, .. } = self;
+        let waiting = instances.saturating_sub(running.saturating_add(*staged)).saturating_sub(*unreachable);
         let mut text = format!("{running} of {instances} tasks are running");
         if self.unready > 0 {
             text.push_str(&format!(", {} of them not yet healthy", self.unready));
         }
         if *staged > 0 {
             text.push_str(&format!(", {staged} starting"));
+        }
+        if *unreachable > 0 {
+            text.push_str(&format!(", {unreachable} on an unreachable agent"));
         }
         if waiting > 0 {
             let what = if self.has_failed { " to be restarted" } else { "" };

@@ -88,7 +88,9 @@ impl View {
         let unreachable: Vec<&Task> = app.unreachable_tasks().collect();
         if !unreachable.is_empty() {
             let (tasks, outlook) = (of_its_tasks(&unreachable), self.outlook(app.has_volumes()));
-            return (Condition::Stuck, Some(format!("the agent of {tasks} is unreachable; {outlook}")));
+            let serving = app.still_serving();
+            let cause = format!("the agent of {tasks} is unreachable ({serving} still serving); {outlook}");
+            return (Condition::Stuck, Some(cause));
         }
         let unknown_tasks: Vec<&Task> = self.unknown_tasks(app).collect();
         if !unknown_tasks.is_empty() {
@@ -226,7 +228,7 @@ impl View {
         )
     }
 
-    fn is_disconnected(&self, task: &Task) -> bool {
+    pub(super) fn is_disconnected(&self, task: &Task) -> bool {
         let mut agents = self.master.iter().flat_map(|master| &master.agents);
         agents.any(|agent| !agent.active && task.slave_id.as_ref() == Some(&agent.id))
     }
@@ -311,15 +313,18 @@ mod tests {
 
     #[test]
     fn a_restart_on_a_volume_is_no_failure_once_it_has_succeeded() {
-        let mut met = failure("TASK_FAILED", "11:59", "11:00");
-        met["message"] = "Executor terminated".into();
-        let with = |task: Value| condition(json!({"lastTaskFailure": met, "tasks": [task]}));
-        let runs = json!({"id": "web.a", "state": "TASK_RUNNING", "stagedAt": "1", "localVolumes": [{}]});
-        assert_eq!(with(runs), "running: ");
-        assert!(
-            with(json!({"state": "TASK_STAGING", "host": "a", "localVolumes": [{}]})).starts_with("failing")
-        );
-        assert!(with(json!({"id": "web.a", "state": "TASK_RUNNING"})).starts_with("failing"));
+        for message in ["Executor terminated", "Container terminated"] {
+            let mut met = failure("TASK_FAILED", "11:59", "11:00");
+            met["message"] = message.into();
+            let with = |task: Value| condition(json!({"lastTaskFailure": met, "tasks": [task]}));
+            let runs = json!({"id": "web.a", "state": "TASK_RUNNING", "stagedAt": "1", "localVolumes": [{}]});
+            assert_eq!(with(runs), "running: ");
+            assert!(
+                with(json!({"state": "TASK_STAGING", "host": "a", "localVolumes": [{}]}))
+                    .starts_with("failing")
+            );
+            assert!(with(json!({"id": "web.a", "state": "TASK_RUNNING"})).starts_with("failing"));
+        }
     }
 
     #[test]

@@ -8,10 +8,10 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::hosts::Hosts;
-use crate::view::{Agent, App, View};
+use crate::view::{Agent, App, Task, View};
 use facts::{Question, Reached};
 use model::HostName;
-use model::diagnostic::{elapsed, few};
+use model::diagnostic::{elapsed, few, quantity};
 
 /// How many connections a master tries at once. Each takes a process.
 const BATCH: usize = 200;
@@ -26,15 +26,32 @@ impl View {
         is_suspect: impl Fn(&str) -> bool,
     ) {
         let busy = BTreeSet::from_iter(self.apps.iter().flat_map(App::live_tasks).map(|task| &task.host));
-        let agents = self.master.iter().flat_map(|master| &master.agents);
-        let agents = agents.filter(|agent| busy.contains(&agent.hostname) && is_suspect(&agent.hostname));
-        let probes =
-            Vec::from_iter(agents.filter_map(|agent| Some((agent.hostname.as_str(), connect(agent)?))));
-        let silent =
-            BTreeSet::from_iter(probes.chunks(BATCH).flat_map(|batch| failed(hosts, masters, batch)));
-        for task in self.apps.iter_mut().flat_map(|app| &mut app.tasks) {
-            task.is_unreachable = task.is_live() && silent.contains(task.host.as_str());
-        }
+        let agents =
+            self.agents().filter(|agent| busy.contains(&agent.hostname) && is_suspect(&agent.hostname));
+        let unreachable = unreachable_among(hosts, masters, agents);
+        self.apps.iter_mut().for_each(|app| app.mark_unreachable(&unreachable));
+    }
+
+    /// The agents that the elected master lists.
+    pub(crate) fn agents(&self) -> impl Iterator<Item = &Agent> {
+        self.master.iter().flat_map(|master| &master.agents)
+    }
+
+    /// What an unreachable agent means for a deployment of the apps `ids`. `None` if it means nothing.
+    pub(crate) fn obstruction(&self, agent: &Agent, ids: &BTreeSet<String>) -> Option<String> {
+        let is_there = |app: &&App| app.live_tasks().any(|task| task.host == agent.hostname);
+        let apps = Vec::from_iter(self.apps.iter().filter(|app| ids.contains(&app.id)).filter(is_there));
+        let names = few(apps.iter().map(|app| &app.id));
+        let effects = [
+            (!apps.is_empty()).then(|| {
+                format!("the tasks of {names} there cannot exit, so their replacement cannot finish")
+            }),
+            agent.active.then(|| "Marathon may place new tasks there, which cannot start".to_owned()),
+        ];
+        let effects = Vec::from_iter(effects.into_iter().flatten()).join("; ");
+        let outlook = self.outlook(apps.iter().any(|app| app.has_volumes()));
+        (!effects.is_empty())
+            .then(|| format!("the agent {} is unreachable: {effects}; {outlook}", agent.hostname))
     }
 
     /// Describes each unreachable agent with its applications, by the agent's name.
@@ -45,15 +62,19 @@ impl View {
     }
 
     fn describe_unreachable(&self, agent: &str) -> String {
-        let count = |app: &App| app.unreachable_tasks().filter(|task| task.host == agent).count();
-        let mut apps = Vec::from_iter(self.apps.iter().filter(|app| count(app) > 0));
+        let is_there = |task: &&Task| task.host == agent;
+        let count = |app: &App| app.unreachable_tasks().filter(is_there).filter(|it| it.is_running()).count();
+        let mut apps =
+            Vec::from_iter(self.apps.iter().filter(|app| app.unreachable_tasks().any(|it| is_there(&it))));
         apps.sort_by_key(|app| !app.has_volumes());
         let shares = few(apps.iter().map(|app| {
             let volume = if app.has_volumes() { ", with a volume" } else { "" };
             format!("{} ({} of {}{volume})", app.id, count(app), app.instances)
         }));
         let outlook = self.outlook(apps.iter().any(|app| app.has_volumes()));
-        format!("the agent is unreachable, and ran {shares}; {outlook}")
+        let serving =
+            few(apps.iter().map(|app| format!("{} of {}", quantity(app.still_serving(), "task"), app.id)));
+        format!("the agent is unreachable, and ran {shares}; still serving: {serving}; {outlook}")
     }
 
     /// What happens to the tasks of an agent that stays away.
@@ -67,6 +88,25 @@ impl View {
     }
 }
 
+impl App {
+    /// Marks the live tasks on these unreachable agents.
+    pub(crate) fn mark_unreachable(&mut self, agents: &[Agent]) {
+        for task in &mut self.tasks {
+            task.is_unreachable = task.is_live() && agents.iter().any(|agent| agent.hostname == task.host);
+        }
+    }
+}
+
+/// Those of the `agents` that none of the `masters` can connect to.
+pub(crate) fn unreachable_among<'a>(
+    hosts: &mut dyn Hosts,
+    masters: &[HostName],
+    agents: impl Iterator<Item = &'a Agent>,
+) -> Vec<Agent> {
+    let probes = Vec::from_iter(agents.filter_map(|agent| Some((agent, connect(agent)?))));
+    probes.chunks(BATCH).flat_map(|batch| failed(hosts, masters, batch)).cloned().collect()
+}
+
 /// The connection that the master itself makes to an agent.
 fn connect(agent: &Agent) -> Option<Question> {
     let address: SocketAddr = agent.pid.rsplit_once('@')?.1.parse().ok()?;
@@ -74,7 +114,11 @@ fn connect(agent: &Agent) -> Option<Question> {
 }
 
 /// The agents whose probes fail on every master that responds. Empty if none responds.
-fn failed<'a>(hosts: &mut dyn Hosts, masters: &[HostName], probes: &[(&'a str, Question)]) -> Vec<&'a str> {
+fn failed<'a>(
+    hosts: &mut dyn Hosts,
+    masters: &[HostName],
+    probes: &[(&'a Agent, Question)],
+) -> Vec<&'a Agent> {
     let (mut remaining, mut is_known) = (probes.to_vec(), false);
     for master in masters {
         if remaining.is_empty() {

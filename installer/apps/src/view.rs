@@ -93,6 +93,9 @@ impl View {
             })
         };
         let master = Master::elected(of_masters(STATE)).ok();
+        if let Some(master) = &master {
+            apps.iter_mut().for_each(|app| app.mark_crash(&master.crashed));
+        }
         // A host that is no longer an agent will not offer its volumes again.
         let has_left = |host: &&ClusterHost| {
             !host.runs("mesos-agent") && master.as_ref().is_some_and(|it| !it.is_active(&host.agent_name))

@@ -3,14 +3,15 @@
 //! A restart first kills all tasks above `instances` × `minimumHealthCapacity`, in the order of their IDs and whatever
 //! their health (TaskReplaceActor.scala of Marathon 1.1.5). So the failed tasks must be gone before it starts.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::session::Session;
 use crate::api::Call;
 use crate::hosts::PAUSE;
 use crate::marathon::MarathonError;
-use crate::view::{App, is_plain};
-use model::diagnostic::{Explanation, quantity};
+use crate::view::{App, Task, is_plain};
+use model::diagnostic::{Explanation, few, quantity};
 
 const TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -54,6 +55,19 @@ pub(super) fn clear(session: &mut Session<'_>, app: &App, next: Next) -> Result<
     }
     let (id, tasks) = (&app.id, quantity(kept.len(), "task"));
     session.progress(format!("cancelling the unfinished deployment of {id}, and keeping {tasks} meanwhile"));
+    let stranded_on = agents_without_exits(session, app);
+    // The readiness results go with the deployment.
+    let failed_tasks = |now: &App| -> (Vec<String>, Vec<String>) {
+        let failed = now.live_tasks().filter(|task| !now.is_serving(task) || app.awaits_readiness(task));
+        let (stranded, others): (Vec<&Task>, Vec<&Task>) = failed
+            .filter(|task| !kept.contains(&&*task.id))
+            .partition(|task| stranded_on.contains(&task.host));
+        let ids = |tasks: Vec<&Task>| tasks.into_iter().map(|task| task.id.clone()).collect();
+        (ids(stranded), ids(others))
+    };
+    // While the deployment holds the app's lock, a wipe neither locks the app nor relaunches the failed version
+    // (`KillTasks` in MarathonSchedulerActor.scala of 1.1.7).
+    wipe(session, &failed_tasks(app).0)?;
     for deployment in app.deployment_ids().filter(|id| is_plain(id)) {
         match session.marathon.call(session.hosts, &Call::cancel(deployment)) {
             Err(error) if !error.is_not_found() => return Err(error.into()),
@@ -63,9 +77,12 @@ pub(super) fn clear(session: &mut Session<'_>, app: &App, next: Next) -> Result<
     let until = session.hosts.elapsed() + TIMEOUT;
     while session.hosts.elapsed() < until {
         let now = session.marathon.app(session.hosts, id, PAUSE)?;
-        // The readiness results have gone with the deployment.
-        let failed = now.live_tasks().filter(|task| !now.is_serving(task) || app.awaits_readiness(task));
-        let failed = Vec::from_iter(failed.map(|task| &*task.id).filter(|id| !kept.contains(id)));
+        let (stranded, failed) = failed_tasks(&now);
+        if !stranded.is_empty() {
+            wipe(session, &stranded)?;
+            continue;
+        }
+        let failed = Vec::from_iter(failed.iter().map(String::as_str));
         let call = match surplus(&now) {
             _ if failed.is_empty() => return Ok(()),
             0 if next == Next::Restart => return Ok(()),
@@ -80,6 +97,24 @@ pub(super) fn clear(session: &mut Session<'_>, app: &App, next: Next) -> Result<
         "the deployment was cancelled, but its failed tasks have not exited",
         "Check their agents with `status`, and run the command again.",
     ))
+}
+
+/// The agents that cannot report the exit of a task: those that are unreachable, or disconnected with a task of `app`.
+fn agents_without_exits(session: &mut Session<'_>, app: &App) -> BTreeSet<String> {
+    let view = session.find_unreachable_agents().unwrap_or_default();
+    let disconnected = app.live_tasks().filter(|task| view.is_disconnected(task)).map(|task| &task.host);
+    session.unreachable_agents.iter().map(|agent| &agent.hostname).chain(disconnected).cloned().collect()
+}
+
+/// Makes Marathon forget failed tasks that cannot exit. If their agent returns, Marathon kills them as unknown.
+fn wipe(session: &mut Session<'_>, tasks: &[String]) -> Result<(), MarathonError> {
+    if !tasks.is_empty() {
+        session.progress(format!("dropping failed tasks whose agent is away: {}", few(tasks)));
+        session
+            .marathon
+            .call(session.hosts, &Call::release(&Vec::from_iter(tasks.iter().map(String::as_str))))?;
+    }
+    Ok(())
 }
 
 /// Scales an app back up to `instances`, if no update has followed [`clear`].

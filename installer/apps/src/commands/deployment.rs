@@ -42,6 +42,8 @@ pub(super) struct Replaced {
 pub(super) struct Deployment {
     options: DeployOptions,
     until: Duration,
+    /// Whether an app counts as running once only its tasks on unreachable agents hold it up.
+    pub(super) skips_unreachable: bool,
     pub(super) watches: BTreeMap<String, Watch>,
     /// The apps whose task failure a progress line has shown. Such a message can be a whole stack trace.
     shown_failures: BTreeSet<String>,
@@ -53,6 +55,7 @@ impl Deployment {
         Self {
             options,
             until: session.hosts.elapsed().saturating_add(options.timeout),
+            skips_unreachable: false,
             watches: BTreeMap::new(),
             shown_failures: BTreeSet::new(),
             replaced: BTreeMap::new(),
@@ -293,6 +296,9 @@ impl Deployment {
     ) -> bool {
         let starting: Vec<&mut Outcome> = outcomes.filter(|it| self.is_awaited(it)).collect();
         let (has_any, reminds) = (!starting.is_empty(), session.is_reminder_due());
+        if has_any {
+            session.probe_unreachable_agents_again();
+        }
         let mut view = None;
         for outcome in starting {
             let now = self.poll_app(session, &outcome.id, std::mem::take(&mut pause));
@@ -330,19 +336,21 @@ impl Deployment {
     /// Returns the new outcome of an app that is starting. It remains `Accepted` until the same tasks have run for
     /// `STEADY`, until the deadline, or until an interrupt.
     fn poll_app(&mut self, session: &mut Session<'_>, id: &str, pause: Duration) -> Outcome {
-        let app = match session.marathon.app(session.hosts, id, pause) {
+        let mut app = match session.marathon.app(session.hosts, id, pause) {
             Ok(app) => app,
             Err(error) => return self.after_failed_poll(session, id, error),
         };
+        app.mark_unreachable(&session.unreachable_agents);
         let state = AppState::from(&app).located(session.cluster);
         let unfinished = |why: &str| (AppOutcome::Waiting, format!("{why}: {}", state.sentence()));
         let now = session.hosts.elapsed();
         let is_late = now >= self.until;
         let watch = self.watches.entry(id.to_owned()).or_default();
         let has_just_made_it = is_late && watch.is_complete(&app) && state.failure.is_none();
+        let is_done = watch.is_complete(&app) || self.skips_unreachable && watch.is_held_up(&app);
         let (kind, text) = if watch.is_replaced(&app) {
             (AppOutcome::Failed, "the deployment was replaced by another change of the app".to_owned())
-        } else if watch.is_steady(&app, now) || has_just_made_it {
+        } else if watch.is_steady(&app, is_done, now) || has_just_made_it {
             (AppOutcome::Running, state.sentence())
         } else if session.hosts.is_cancelled() {
             unfinished("interrupted")

@@ -9,7 +9,7 @@ use super::rollback::roll_back;
 use super::session::Session;
 use super::{logs, safety};
 use crate::event::Event;
-use crate::{AppDefinition, Definitions, Dependencies, Update, networks, warnings};
+use crate::{AppDefinition, Definitions, Dependencies, Update, balancer, networks, warnings};
 use facts::Question;
 use model::diagnostic::{Explanation, few};
 use model::{HostName, Version};
@@ -37,6 +37,10 @@ pub fn launch(
     for warning in apps.iter().flat_map(|app| warnings(app, session.cluster)) {
         session.hosts.report(Event::Warning(warning));
     }
+    for event in apps.iter().flat_map(|app| balancer::advice(app, session.cluster)) {
+        session.hosts.report(event);
+    }
+    session.warn_of_unreachable_agents(&apps.iter().map(AppDefinition::id).collect());
     let without_network = missing_networks(session, &apps);
     let mut outcomes: Vec<Outcome> = if options.dry_run {
         let judge = |app: &AppDefinition| match without_network.get(&app.id()) {
@@ -56,6 +60,7 @@ pub fn launch(
 }
 
 pub fn restart(session: &mut Session<'_>, ids: &BTreeSet<String>, options: DeployOptions) -> Vec<Outcome> {
+    session.warn_of_unreachable_agents(ids);
     let outcomes = Deployment::new(session, options).restart(session, ids);
     logs::show_failing_tasks(session, &outcomes);
     outcomes

@@ -60,25 +60,55 @@ fn try_roll_back(
     if update.changes(session.cluster).is_empty() {
         return Err("the launch did not change the app".into());
     }
+    // An agent may have died during the deployment.
+    session.find_unreachable_agents();
     session.progress(format!("rolling {id} back to its previous definition"));
     // A restart with more volumes than instances could give a task the wrong one, so the count comes last.
     let volumes = if app.has_volumes() { app.tasks.len() as u64 } else { 0 };
     if (1..volumes).contains(&good.instances()) && (update.restarts() || update.leaves_outdated_tasks()) {
-        let restarted = force(session, good.clone().with_instances(volumes), timeout);
+        let restarted = force(session, good.clone().with_instances(volumes), timeout, false);
         let can_scale_down = match restarted.kind {
             AppOutcome::Running => true,
             AppOutcome::Waiting => serves_oldest_volumes(session, &good),
             _ => false,
         };
         if !can_scale_down {
-            return Ok(restarted);
+            return Ok(with_current_definition(session, restarted, &good));
         }
     }
-    Ok(force(session, good, timeout))
+    let outcome = force(session, good.clone(), timeout, true);
+    Ok(with_current_definition(session, outcome, &good))
 }
 
-fn force(session: &mut Session<'_>, app: AppDefinition, timeout: Duration) -> Outcome {
+/// Adds to a rollback that has not succeeded which definition Marathon launches new tasks from.
+fn with_current_definition(session: &mut Session<'_>, outcome: Outcome, good: &AppDefinition) -> Outcome {
+    if outcome.kind == AppOutcome::Running {
+        return outcome;
+    }
+    let current = session.marathon.definition(session.hosts, &outcome.id).ok().flatten();
+    let is_good = current.map(|current| {
+        let wanted = good.clone().with_instances(current["instances"].as_u64().unwrap_or_default());
+        Update { wanted: &wanted, current: &current }.changes(session.cluster).is_empty()
+    });
+    let state: Explanation = match is_good {
+        Some(true) => "the previous definition is current".into(),
+        Some(false) => Explanation::new(
+            "the failed definition is still current, so new tasks start from it",
+            "Launch the previous file with --force.",
+        ),
+        None => "it is unknown which definition is current".into(),
+    };
+    Outcome { text: outcome.text.and(state), ..outcome }
+}
+
+fn force(
+    session: &mut Session<'_>,
+    app: AppDefinition,
+    timeout: Duration,
+    skips_unreachable: bool,
+) -> Outcome {
     let mut deployment = Deployment::new(session, DeployOptions { force: true, waits: true, timeout });
+    deployment.skips_unreachable = skips_unreachable;
     deployment.launch(session, &[app], &Dependencies::default(), false).remove(0)
 }
 

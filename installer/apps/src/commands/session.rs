@@ -11,7 +11,8 @@ use crate::hosts::Hosts;
 use crate::marathon::{Marathon, MarathonError};
 use crate::records::{self, RECOVERIES};
 use crate::recovery::{self, Recovery};
-use crate::view::{View, apps_question};
+use crate::unreachable::unreachable_among;
+use crate::view::{Agent, View, apps_question};
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
 use facts::Question;
@@ -30,6 +31,8 @@ pub struct Session<'a> {
     pub(super) hosts: &'a mut dyn Hosts,
     pub(super) marathon: Marathon,
     pub(super) reachable: Vec<(&'a ClusterHost, &'a DesiredHost)>,
+    /// The agents that were unreachable at the last probe.
+    pub(super) unreachable_agents: Vec<Agent>,
     next_reminder: Duration,
 }
 
@@ -47,7 +50,7 @@ impl<'a> Session<'a> {
         let (marathon, info) = instances.find(hosts).map_err(CommandError::Unavailable)?;
         let reachable = selected.filter(|(host, _)| !unreachable.contains(&host.name)).collect();
         let next_reminder = hosts.elapsed() + FIRST_REMINDER;
-        Ok(Self { cluster, info, hosts, marathon, reachable, next_reminder })
+        Ok(Self { cluster, info, hosts, marathon, reachable, unreachable_agents: Vec::new(), next_reminder })
     }
 
     pub fn view(&mut self) -> Result<View, Explanation> {
@@ -75,9 +78,37 @@ impl<'a> Session<'a> {
 
     /// Marks the tasks in `view` whose agents are unreachable.
     pub fn probe_agents(&mut self, view: &mut View) {
-        let masters = self.reachable.iter().filter(|(host, _)| host.runs("mesos-master"));
-        let masters = Vec::from_iter(masters.map(|(host, _)| host.name.clone()));
+        let masters = self.masters();
         view.probe_agents(self.hosts, &masters, |_| true);
+    }
+
+    /// Probes all agents, since Marathon also places tasks on idle ones. Returns `None` if no master lists them.
+    pub(super) fn find_unreachable_agents(&mut self) -> Option<View> {
+        let (view, masters) = (self.view().ok().filter(|view| view.master.is_some())?, self.masters());
+        self.unreachable_agents = unreachable_among(self.hosts, &masters, view.agents());
+        Some(view)
+    }
+
+    /// Forgets the unreachable agents that have returned.
+    pub(super) fn probe_unreachable_agents_again(&mut self) {
+        let masters = self.masters();
+        self.unreachable_agents = unreachable_among(self.hosts, &masters, self.unreachable_agents.iter());
+    }
+
+    /// Reports what each unreachable agent means for a deployment of the apps `ids`.
+    pub(super) fn warn_of_unreachable_agents(&mut self, ids: &BTreeSet<String>) {
+        let Some(view) = self.find_unreachable_agents() else {
+            let note = "no elected master lists the agents, so it is unknown whether they are reachable";
+            return self.hosts.report(Event::Note(note.to_owned()));
+        };
+        for warning in self.unreachable_agents.iter().filter_map(|agent| view.obstruction(agent, ids)) {
+            self.hosts.report(Event::Warning(warning));
+        }
+    }
+
+    fn masters(&self) -> Vec<HostName> {
+        let masters = self.reachable.iter().filter(|(host, _)| host.runs("mesos-master"));
+        masters.map(|(host, _)| host.name.clone()).collect()
     }
 
     pub(super) fn marathon_name(&self) -> String {

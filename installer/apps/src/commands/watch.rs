@@ -7,12 +7,14 @@ use serde_json::Value;
 
 use crate::api::AppState;
 use crate::hosts::STEADY;
-use crate::view::App;
+use crate::view::{App, Task};
 
 #[derive(Default)]
 pub(super) struct Watch {
     /// The version of the command's last change. Versions are timestamps, which can be compared as strings.
     version: Option<String>,
+    /// The [`App::config_version`] before that change.
+    replaced_config: String,
     /// The instance count that the operator has requested.
     pub(super) instances: u64,
     /// Whether Marathon has yet to be asked for some of these instances.
@@ -26,7 +28,7 @@ impl Watch {
     pub(super) fn new(before: &App, response: &Value, instances: u64) -> Self {
         // The clock of the leader that made the earlier version may have been ahead.
         let version = response["version"].as_str().map(|own| own.max(before.version.as_str()).to_owned());
-        Self { version, instances, ..Self::default() }
+        Self { version, instances, replaced_config: before.config_version().to_owned(), ..Self::default() }
     }
 
     /// Records that Marathon has accepted one more replica for the app `before`.
@@ -62,10 +64,22 @@ impl Watch {
             && app.outdated_tasks().next().is_none()
     }
 
-    /// Records a poll, and returns whether the app has been complete, with the same tasks, for [`STEADY`].
-    pub(super) fn is_steady(&mut self, app: &App, now: Duration) -> bool {
+    /// Whether the app has tasks on unreachable agents, while all its other tasks serve and none of them runs the
+    /// definition that was replaced.
+    pub(super) fn is_held_up(&self, app: &App) -> bool {
+        let replaced = self.replaced_config.as_str()..app.config_version();
+        let is_good = |task: &Task| {
+            app.is_serving(task) && task.version.as_deref().is_none_or(|version| !replaced.contains(&version))
+        };
+        app.unreachable_tasks().next().is_some()
+            && app.still_serving() > 0
+            && app.live_tasks().all(|task| task.is_unreachable || is_good(task))
+    }
+
+    /// Records a poll, and returns whether the app has been done, with the same tasks, for [`STEADY`].
+    pub(super) fn is_steady(&mut self, app: &App, is_done: bool, now: Duration) -> bool {
         let earlier = self.complete_since.take();
-        if !self.is_complete(app) {
+        if !is_done {
             return false;
         }
         let tasks = app.task_starts();

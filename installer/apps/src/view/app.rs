@@ -132,6 +132,9 @@ pub(crate) struct Failure {
     state: String,
     pub(crate) timestamp: String,
     version: String,
+    /// Whether the master shows that the task's last run has failed.
+    #[serde(skip)]
+    follows_crash: bool,
 }
 
 impl App {
@@ -156,6 +159,14 @@ impl App {
     pub(crate) fn mark_drained(apps: &mut [Self], records: &[Record]) {
         for app in apps {
             app.is_drained = records.iter().any(|record| record.explains(&app.id, app.instances));
+        }
+    }
+
+    /// Marks the last failure if its task is among the `crashed` ones. Marathon keeps only one failure, so a
+    /// collision of the relaunch with the old executor would hide the crash.
+    pub(super) fn mark_crash(&mut self, crashed: &BTreeSet<String>) {
+        if let Some(last) = &mut self.last_task_failure {
+            last.follows_crash = last.task_id.as_ref().is_some_and(|id| crashed.contains(id));
         }
     }
 
@@ -224,6 +235,11 @@ impl App {
 
     pub(crate) fn unreachable_tasks(&self) -> impl Iterator<Item = &Task> {
         self.tasks.iter().filter(|task| task.is_unreachable)
+    }
+
+    /// How many tasks serve on reachable agents.
+    pub(crate) fn still_serving(&self) -> usize {
+        self.serving_tasks().filter(|task| !task.is_unreachable).count()
     }
 
     /// How many of the requested instances have no running or starting task.
@@ -296,7 +312,11 @@ impl App {
             "Abnormal executor termination" => false,
             // A task with volumes restarts under the same ID, so its first launch attempt can collide with the old
             // executor, which is still exiting. Ignore that failure once the app has all its tasks again.
-            "Executor terminated" if self.has_volumes() && self.missing() == 0 => false,
+            "Executor terminated" | "Container terminated"
+                if self.has_volumes() && self.missing() == 0 && !last.follows_crash =>
+            {
+                false
+            }
             _ => last.state != "TASK_LOST",
         };
         self.current_failure().filter(|last| is_own(last))

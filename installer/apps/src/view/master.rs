@@ -23,6 +23,8 @@ pub struct Master {
     pub(crate) frameworks: Vec<Framework>,
     /// The IDs of the tasks of all frameworks.
     pub(crate) tasks: BTreeSet<String>,
+    /// The IDs of the tasks whose last finished run has failed.
+    pub(super) crashed: BTreeSet<String>,
     /// The deadline for agents to re-register after the master's election.
     pub(crate) waits_until: Option<Timestamp>,
     /// How long an agent may miss pings before the master removes it.
@@ -113,11 +115,34 @@ pub(crate) struct Framework {
     pub(crate) role: Option<String>,
     pub(crate) user: Option<String>,
     tasks: Vec<Named>,
+    /// Oldest first. A task with volumes appears once for each launch.
+    completed_tasks: Vec<Completed>,
 }
 
 #[derive(Debug, Clone, Deserialize)]
 struct Named {
     id: String,
+}
+
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default)]
+struct Completed {
+    id: String,
+    state: String,
+    statuses: Vec<Status>,
+}
+
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default)]
+struct Status {
+    state: String,
+}
+
+/// A launch that collides with the old executor never runs, and so does not count.
+fn crashed(completed: impl Iterator<Item = Completed>) -> BTreeSet<String> {
+    let runs = completed.filter(|task| task.statuses.iter().any(|status| status.state == "TASK_RUNNING"));
+    let last = BTreeMap::from_iter(runs.map(|task| (task.id, task.state)));
+    last.into_iter().filter(|(_, state)| state == "TASK_FAILED").map(|(id, _)| id).collect()
 }
 
 impl Master {
@@ -139,7 +164,16 @@ impl Master {
         let (waits_until, agent_timeout) = (state.waits_until(), state.agent_timeout());
         let tasks = state.frameworks.iter_mut().flat_map(|framework| std::mem::take(&mut framework.tasks));
         let tasks = tasks.chain(state.orphan_tasks).map(|task| task.id).collect();
-        Ok(Self { agents: state.slaves, frameworks: state.frameworks, tasks, waits_until, agent_timeout })
+        let crashed =
+            crashed(state.frameworks.iter_mut().flat_map(|it| std::mem::take(&mut it.completed_tasks)));
+        Ok(Self {
+            agents: state.slaves,
+            frameworks: state.frameworks,
+            tasks,
+            crashed,
+            waits_until,
+            agent_timeout,
+        })
     }
 
     /// Whether the agent on a host is registered and connected.

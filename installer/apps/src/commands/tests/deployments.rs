@@ -73,7 +73,7 @@ fn a_forced_restart_keeps_the_healthy_tasks_or_is_rejected() {
 #[test]
 fn the_old_tasks_of_a_cancelled_deployment_do_not_pass_for_the_new_version() {
     let bad = app("bad", 2, 1.0);
-    let killed = (0..20).map(|step| {
+    let killed = (0..30).map(|step| {
         let mut model = after_a_bad_version(&bad);
         model.fake.planned = Some((Fault::Kill, step));
         model.launch(&app("fixed", 2, 1.0), FORCE);
@@ -117,7 +117,7 @@ fn a_rollback_keeps_the_instances_if_the_launch_does() {
 #[test]
 fn a_forced_launch_that_leaves_the_app_scaled_down_says_so_and_the_next_one_restores_the_count() {
     let mut lowered = 0;
-    for step in 0..20 {
+    for step in 0..30 {
         let mut model = after_a_bad_version(&app("bad", 2, 0.5));
         model.fake.planned = Some((Fault::Kill, step));
         let outcome = model.launch(&app("fixed", 2, 0.5), FORCE);
@@ -233,4 +233,71 @@ fn an_http_check_without_a_host_port_is_explained() {
     }
     web["healthChecks"] = json!([{"protocol": "COMMAND"}]);
     assert!(Model::default().launch(&web, PLAIN).is_ok());
+}
+
+/// Two instances, of which the second has died with its agent.
+fn with_a_dead_agent() -> Model {
+    let mut model = Model::running(&app("good", 2, 1.0));
+    model.tasks.values_mut().last().unwrap().host = "agent-2";
+    model.is_second_agent_off = true;
+    model.fake.messages.clear();
+    model
+}
+
+#[test]
+fn a_launch_and_a_restart_first_report_an_unreachable_agent() {
+    let commands: [fn(&mut Model) -> Outcome; 3] = [
+        |model| model.launch(&app("new", 2, 1.0), PLAIN),
+        |model| model.launch(&app("new", 2, 1.0), LaunchOptions { dry_run: true, ..PLAIN }),
+        |model| model.restart(DEPLOY),
+    ];
+    for command in commands {
+        let mut model = with_a_dead_agent();
+        command(&mut model);
+        assert_eq!(
+            model.fake.messages[0],
+            "the agent agent-2 is unreachable: the tasks of /shop/app there cannot exit, so their replacement \
+             cannot finish; Marathon may place new tasks there, which cannot start; once the agent has been away \
+             for 6 min 0 s, Marathon replaces its tasks"
+        );
+    }
+    let mut idle = Model::default();
+    idle.is_second_agent_off = true;
+    let outcome = idle.launch(&app("new", 2, 1.0), PLAIN);
+    assert!(idle.fake.messages[0].starts_with("the agent agent-2 is unreachable: Marathon may place"));
+    assert_outcome(&outcome, AppOutcome::Waiting, "1 of 2 tasks are running");
+    assert_outcome(&outcome, AppOutcome::Waiting, "1 on an unreachable agent");
+}
+
+#[test]
+fn a_rollback_does_not_wait_for_the_tasks_of_a_dead_agent() {
+    let mut model = with_a_dead_agent();
+    let began = model.fake.elapsed;
+    let outcome = model.launch(&app("bad", 2, 1.0), ROLLBACK);
+    assert_outcome(&outcome, AppOutcome::RolledBack, "on an unreachable agent");
+    assert_eq!(*model.definition(), app("good", 2, 1.0));
+    assert!(!model.commands().contains(&"bad") && model.fewest_healthy == 2, "{:?}", model.tasks);
+    assert!(model.fake.elapsed < began + DEPLOY.timeout + Duration::from_secs(30));
+    assert!(model.condition().contains("is unreachable (1 still serving)"), "{}", model.condition());
+}
+
+#[test]
+fn a_failed_rollback_reports_the_current_definition() {
+    let mut seen = BTreeSet::new();
+    at_every_step(|fault| {
+        let mut model = Model::running(&app("good", 2, 1.0));
+        model.fake.planned = Some(fault);
+        let text = model.launch(&app("bad", 2, 1.0), ROLLBACK).text.to_string();
+        if text.contains("the rollback has not succeeded") {
+            let expected = match (fault.0, model.definition()["cmd"] == "good") {
+                (Fault::Kill, _) => "it is unknown which definition is current",
+                (_, true) => "the previous definition is current",
+                (_, false) => "the failed definition is still current",
+            };
+            assert!(text.contains(expected), "{fault:?}: {text}");
+            seen.insert(expected);
+        }
+        model.fake.next_run()
+    });
+    assert_eq!(seen.len(), 3);
 }

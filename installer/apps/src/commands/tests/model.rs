@@ -46,6 +46,10 @@ pub(super) struct Model {
     pub(super) other_change: Option<(Duration, Value)>,
     pub(super) tasks: BTreeMap<String, Task>,
     pub(super) are_agents_off: bool,
+    /// Whether `agent-2` is off. Marathon then places every second task there, and its tasks neither start nor exit.
+    pub(super) is_second_agent_off: bool,
+    /// The message of the last task failure, and the master's completed tasks.
+    pub(super) history: Option<(&'static str, Value)>,
     /// While it lasts, the checks of healthy tasks time out.
     pub(super) overload: Range<Duration>,
     launched: usize,
@@ -91,7 +95,14 @@ impl Model {
         self.live().iter().map(command).collect()
     }
 
+    fn is_stranded(&self, id: &str) -> bool {
+        self.is_second_agent_off && self.tasks.get(id).is_some_and(|task| task.host == "agent-2")
+    }
+
     fn kill(&mut self, id: &str) {
+        if self.is_stranded(id) {
+            return;
+        }
         match self.has_volumes() {
             true => self.tasks.get_mut(id).unwrap().state = State::Suspended,
             false => _ = self.tasks.remove(id),
@@ -116,7 +127,8 @@ impl Model {
         }
         let works = |command: &str| !command.starts_with("bad") && command != "unready";
         for id in self.ids(&[State::Starting]) {
-            let task = self.tasks.get_mut(&id);
+            let is_stranded = self.is_stranded(&id);
+            let task = self.tasks.get_mut(&id).filter(|_| !is_stranded);
             let Some(task) = task.filter(|task| works(self.versions[task.version]["cmd"].as_str().unwrap()))
             else {
                 continue;
@@ -134,6 +146,8 @@ impl Model {
             self.launched += 1;
             let id = self.ids(&[State::Suspended]).pop().unwrap_or(format!("shop_app.{:03}", self.launched));
             self.data.entry(id.clone()).or_default();
+            let is_unlucky = self.is_second_agent_off && self.launched.is_multiple_of(2);
+            let free_agent = if is_unlucky { "agent-2" } else { free_agent };
             let host = self.tasks.get(&id).map_or(free_agent, |suspended| suspended.host);
             let task = Task { host, state: State::Starting, version: self.versions.len() - 1 };
             self.tasks.insert(id, task);
@@ -222,6 +236,10 @@ impl Model {
         if app["cmd"] == "bad" {
             app["lastTaskFailure"] = json!({"message": "Traceback", "version": app["version"]});
         }
+        if let Some((message, _)) = self.history {
+            let task = self.live().pop();
+            app["lastTaskFailure"] = json!({"message": message, "version": app["version"], "taskId": task});
+        }
         app
     }
 
@@ -230,12 +248,17 @@ impl Model {
         match path {
             "/v2/info" => http(&json!({"version": "1.1.5"})),
             "/state" => {
-                let agents = ["agent-1", "agent-2"]
-                    .map(|name| json!({"hostname": name, "pid": "slave(1)@10.0.0.1:5051", "active": true}));
+                let agents = [1, 2].map(|n| {
+                    json!({"hostname": format!("agent-{n}"), "pid": format!("slave(1)@10.0.0.{n}:5051"), "active": true})
+                });
+                let frameworks =
+                    Vec::from_iter(self.history.iter().map(|(_, it)| json!({"completed_tasks": it})));
                 let tasks = Vec::from_iter(self.live().iter().map(|id| json!({"id": id})));
                 let flags = json!({"slave_ping_timeout": "15secs", "max_slave_ping_timeouts": "24"});
-                http(&json!({"elected_time": 1, "flags": flags, "slaves": agents, "orphan_tasks": tasks}))
+                http(&json!({"elected_time": 1, "flags": flags, "slaves": agents, "orphan_tasks": tasks,
+                    "frameworks": frameworks}))
             }
+            "/v2/apps" if self.versions.is_empty() => http(&json!({"apps": []})),
             _ if self.versions.is_empty() => status(404),
             "/v2/apps" => http(&json!({"apps": [self.app()]})),
             "/v2/apps/shop/app" if query == "embed=app.readiness" => {
@@ -308,7 +331,9 @@ impl Services for Model {
                 let files = Vec::from_iter(self.fake.records.keys().map(|(_, file)| file.as_str()));
                 Answer::Bytes(files.join("\n").into_bytes())
             }
-            Question::Connect { .. } if self.are_agents_off => {
+            Question::Connect { address, .. }
+                if self.are_agents_off || self.is_second_agent_off && address == "10.0.0.2" =>
+            {
                 Answer::Failed { status: 143, said: String::new() }
             }
             Question::Connect { .. } => Answer::Bytes(Vec::new()),

@@ -178,6 +178,22 @@ fn the_tasks_of_a_dead_agent_are_not_running_although_the_master_lists_them() {
     };
     assert_eq!(finding.host.as_ref().unwrap().as_str(), "agent-1");
     assert!(finding.seen.contains("/shop/app (1 of 1, with a volume)") && finding.seen.ends_with(outlook));
+    assert!(finding.seen.contains("still serving: 0 tasks of /shop/app"), "{finding:?}");
+}
+
+#[test]
+fn a_collision_with_the_old_executor_does_not_hide_a_crash() {
+    for (ends, is_failure) in
+        [(["TASK_FAILED", "TASK_KILLED"], false), (["TASK_KILLED", "TASK_FAILED"], true)]
+    {
+        let mut model = Model::running(&database("db"));
+        let id = model.live().remove(0);
+        let [earlier, last] =
+            ends.map(|end| json!({"id": id, "state": end, "statuses": [{"state": "TASK_RUNNING"}]}));
+        let collision = json!({"id": id, "state": "TASK_FAILED", "statuses": [{"state": "TASK_FAILED"}]});
+        model.history = Some(("Container terminated", json!([earlier, last, collision])));
+        assert_eq!(model.view().apps[0].own_failure().is_some(), is_failure, "{ends:?}");
+    }
 }
 
 #[test]
