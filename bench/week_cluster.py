@@ -2,6 +2,7 @@
 
 import dataclasses
 import json
+import os
 import subprocess
 import time
 from typing import Any
@@ -12,6 +13,7 @@ from like_init import LikeInit
 RECORDS = "/var/tmp/week"
 # The seconds after which a client counts a request as failed.
 DEADLINE = 5
+GREEN_SECONDS = 120
 CLIENTS = 4
 WEB_SERVICES = ["web", "docker-web"]
 BY_NAME = [*WEB_SERVICES, "database"]
@@ -59,6 +61,20 @@ def database() -> App:
         "ipAddress": {"groups": ["services"]},
         "container": {"type": "MESOS", "volumes": [{"containerPath": "data", "mode": "RW", "persistent": {"size": 10}}]},
     }
+
+
+def plain_service(version: str) -> App:
+    """Like most images, it exits at once on SIGTERM. It has one instance, and the load balancer serves it."""
+    web = web_services(version, instances=1, linger=0)[0]
+    labels = web["labels"] | {"HAPROXY_0_VHOST": "plain.site.test"}
+    return in_docker(web | {"id": "/plain", "ipAddress": {"discovery": web["ipAddress"]["discovery"]}, "labels": labels}, "docker-services")
+
+
+def docker_database() -> App:
+    app = in_docker(database(), "docker-services")
+    del app["ipAddress"]
+    app["container"]["volumes"] = [*database()["container"]["volumes"], {"containerPath": "/data", "hostPath": "data", "mode": "RW"}]
+    return app
 
 
 def clients(balancer: str) -> list[App]:
@@ -109,6 +125,20 @@ class Cluster(LikeInit):
                 return
             if time.time() > end:
                 raise Violation(f"version {version} is not served to all {CLIENTS} clients: {wrong[:3] or sorted(served)}")
+
+    def await_green(self) -> None:
+        """Waits until both monitoring commands pass, without an `apply`."""
+        end = time.time() + GREEN_SECONDS
+        for command in ("verify", "status"):
+            while (result := self.run(command, "--strict"))[0] != 0 and time.time() < end:
+                time.sleep(3)
+            if result[0] != 0 or time.time() > end:
+                raise Violation(f"`{command} --strict` has not passed within {GREEN_SECONDS} s: {failures(result[1])}")
+
+    def cpu_seconds(self, host: str, unit: str) -> float:
+        """The CPU time of a unit's main process and its finished children."""
+        stat = self.on(host, f"cat /proc/$(systemctl show -p MainPID {unit} | cut -d = -f 2)/stat")[1]
+        return sum(map(int, stat.rpartition(")")[2].split()[11:15])) / os.sysconf("SC_CLK_TCK")
 
     def state(self) -> dict[str, Any]:
         """The state of the leading master; empty if there is none."""

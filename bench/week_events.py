@@ -7,10 +7,12 @@ import subprocess
 import time
 
 from lab import Violation
-from week_cluster import BY_NAME, POLICY, WEB_SERVICES, Cluster, clients, database, web_services
+from week_cluster import BY_NAME, POLICY, RECORDS, WEB_SERVICES, Cluster, clients, database, docker_database, plain_service, web_services
 
 # The seconds for which a state is kept, so that clients meet it.
 DWELL = 10
+# The collision with the old executor happens in most restarts, but not in all.
+DATABASE_RESTARTS = 3
 BALANCER_OUTAGE = "requests through this load balancer fail"
 
 
@@ -26,6 +28,8 @@ class Week:
         self.drained: set[str] = set()
         self.is_balancer_restart_announced = False
         self.targets = list(BY_NAME)
+        # What the current event has measured itself.
+        self.figures: list[str] = []
 
     def install(self, agents: int, has_balancer: bool) -> None:
         balancer = ""
@@ -60,6 +64,14 @@ class Week:
         self.cluster.launch(web_services(self.version), "--force")
         self.cluster.launch(web_services(broken), "--timeout", f"{4 * DWELL}s", "--rollback-on-failure", expected=1)
 
+    def _set_gc_delay(self, delay: str) -> None:
+        self.cluster.inventory["vars"].setdefault("mesos_agent_flags", {})["gc_delay"] = delay
+        self._change("apply")
+
+    def _on_agents(self, script: str) -> None:
+        for agent in self.cluster.hosts("agent"):
+            self.cluster.on(agent, script)
+
     def _on_master(self, script: str) -> None:
         if not self.cluster.on("master-1", script)[0]:
             raise Violation(f"`{script}` failed on master-1")
@@ -77,6 +89,39 @@ class Week:
         """The second deployment replaces tasks that exit at once."""
         self._deploy(linger=0)
         self._deploy()
+
+    def deploy_docker_image(self) -> None:
+        self.cluster.launch([plain_service("0")])
+        try:
+            self._on_agents(f"touch {RECORDS}/.plain")
+            for version in range(self.deployments):
+                self.cluster.launch([plain_service(str(version + 1))])
+        finally:
+            self._on_agents(f"rm -f {RECORDS}/.plain")
+        self.cluster.must("apps remove", "/docker-plain")
+
+    def restart_database(self) -> None:
+        """`status` must pass at once, since a failure is reported for only two minutes."""
+        self.cluster.launch([docker_database()])
+        for _ in range(DATABASE_RESTARTS):
+            self.cluster.must("apps restart", "/docker-db")
+            self.cluster.must("status", "--strict")
+        self.cluster.must("apps remove", "/docker-db")
+
+    def deploy_after_agent_restart(self) -> None:
+        """The restarted agents do not release the addresses of the old tasks."""
+        self._set_gc_delay("3days")
+        self._deploy()
+
+    def idle(self) -> None:
+        """Measures two rounds of the service that releases leaked addresses."""
+        seconds, agent = 60, self.cluster.hosts("agent")[0]
+        before = self.cluster.cpu_seconds(agent, "address-cleanup")
+        time.sleep(seconds)
+        percent = 100 * (self.cluster.cpu_seconds(agent, "address-cleanup") - before) / seconds
+        self.figures.append(f"address-cleanup used {percent:.2f}% of a CPU")
+        if percent >= 1:
+            raise Violation("address-cleanup uses too much CPU time")
 
     def restart(self) -> None:
         self.cluster.must("apps restart", *(f"/{name}" for name in WEB_SERVICES))
@@ -117,8 +162,7 @@ class Week:
         self._change("reboot", "--limit", "@agent")
 
     def agent_flag(self) -> None:
-        self.cluster.inventory["vars"].setdefault("mesos_agent_flags", {})["gc_delay"] = "6days"
-        self._change("apply")
+        self._set_gc_delay("6days")
 
     def renew_certificates(self) -> None:
         self.cluster.inventory["tls"] |= {"validity": "800d", "renew_before": "370d"}

@@ -18,11 +18,11 @@ Request = Callable[[], str]
 Result = tuple[bool, str, float]
 
 
-def get(name: str, port: int) -> str:
+def get(name: str, port: int, site: str = "web") -> str:
     """Allows 1 s to connect to each address of the name, and retries nothing else."""
     with socket.create_connection((name, port), timeout=1) as connection, connection.makefile("rb") as response:
         connection.settimeout(30)
-        connection.sendall(b"GET / HTTP/1.0\r\nHost: web.site.test\r\n\r\n")
+        connection.sendall(f"GET / HTTP/1.0\r\nHost: {site}.site.test\r\n\r\n".encode())
         head, _, body = response.read().decode().partition("\r\n\r\n")
     if head.split()[1:2] != ["200"]:
         raise OSError(head.partition("\r")[0] or "empty response")
@@ -53,8 +53,11 @@ def main() -> None:
         "web": lambda: get("web.marathon.mesos", 8000),
         "docker-web": lambda: get("docker-web.marathon.mesos", 8000),
     }
+    # Requested only while the file `.plain` exists.
+    plain: dict[str, Request] = {"plain": lambda: get("docker-plain.marathon.mesos", 8000)}
     if balancer := os.environ.get("BALANCER"):
         frequent["balancer"] = lambda: get(balancer, 80)
+        plain["balanced plain"] = lambda: get(balancer, 80, "plain")
     each_second: dict[str, Request] = {
         "database": lambda: get("db.marathon.mesos", 8000),
         "site name": lambda: socket.gethostbyname("wiki.site.test"),
@@ -69,7 +72,8 @@ def main() -> None:
     pending: dict[concurrent.futures.Future[Result], tuple[float, str]] = {}
     with open(f"{os.environ['RECORDS']}/{task}", "a", buffering=1) as records:
         for tick in itertools.count():
-            for target, request in (frequent if tick % RATE else frequent | each_second).items():
+            due = frequent | plain if os.path.exists(f"{os.environ['RECORDS']}/.plain") else frequent
+            for target, request in (due if tick % RATE else due | each_second).items():
                 pending[pool.submit(attempt, request)] = (time.time(), target)
             time.sleep(-time.monotonic() % (1 / RATE))
             for future, (sent, target) in list(pending.items()):
