@@ -348,8 +348,10 @@ impl Network {
     fn a_task_is_cleaned_up_after_its_process(&self) {
         let (_, address) = &self.members["one-a"];
         let cleanup = r#"plugin cleanup '{"hostname":"agent-1","container_id":"one-a"}'"#;
-        self.on("agent-1", "kill -9 $(cat /run/tasks/one-a); rm /run/tasks/one-a");
-        assert_eq!(self.on("agent-1", cleanup), r#"{"error": null}"#);
+        self.lab.without_address_cleanup(|| {
+            self.on("agent-1", "kill -9 $(cat /run/tasks/one-a); rm /run/tasks/one-a");
+            assert_eq!(self.on("agent-1", cleanup), r#"{"error": null}"#);
+        });
         let left = self.on("agent-1", "etcd calico/ipam; etcd calico/v1/host");
         assert!(!left.contains("one-a"), "{left}");
         self.assert_is_free(address);

@@ -60,6 +60,15 @@ impl Lab {
         self.await_tasks(2)
     }
 
+    /// Runs a step that needs the address of an exited task to stay reserved on `agent-1`. The unit stays active.
+    pub(crate) fn without_address_cleanup(&self, step: impl FnOnce()) {
+        let signal =
+            |name| self.on("agent-1", &format!("systemctl kill -s {name} --kill-who=main address-cleanup"));
+        signal("STOP");
+        step();
+        signal("CONT");
+    }
+
     /// The ids of the tasks that have a process on the host.
     pub(crate) fn tasks_on(&self, host: &str) -> BTreeSet<String> {
         self.on(host, TASK_IDS).lines().map(str::to_owned).collect()

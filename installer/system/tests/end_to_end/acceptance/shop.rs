@@ -84,7 +84,7 @@ pub(super) fn close(lab: &mut Lab) {
     let tasks = lab.tasks().len();
     lab.apps("remove", &[&APPS[..], &["--yes"]].concat()).exit(0);
     lab.await_tasks(tasks - TASKS);
-    // The agents have restarted since these tasks began, so only `apply` releases their addresses, which keep the groups in use.
+    // The agents have restarted since these tasks began, so their addresses keep the groups in use until they are released.
     lab.apply().exit(0);
     for (kind, name) in [("netgroups", "shop-db"), ("netgroups", "shop-web"), ("networks", "shop-cart")] {
         lab.unset(kind, name);

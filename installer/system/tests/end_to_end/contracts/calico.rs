@@ -37,7 +37,7 @@ fn calico() {
     the_node_runs_on_without_felix(&lab);
     felix_and_the_plugin_use_the_kernels_host_name(&lab);
     felix_ends_with_a_loose_rp_filter_and_is_restarted_silently(&lab);
-    an_address_is_reserved_until_cleanup(&lab, &here);
+    lab.without_address_cleanup(|| an_address_is_reserved_until_cleanup(&lab, &here));
     the_plugin_leaves_the_loopback_down_and_opens_the_first_address(&lab);
 
     lab.run("reset", &["--yes"]).exit(0);
@@ -232,10 +232,6 @@ fn felix_ends_with_a_loose_rp_filter_and_is_restarted_silently(lab: &Lab) {
 
 /// net-modules does not call `cleanup` for a task that is older than the agent's process.
 fn an_address_is_reserved_until_cleanup(lab: &Lab, running: &str) {
-    // The service would release the address at once.
-    let signal =
-        |name| lab.on("agent-1", &format!("systemctl kill -s {name} --kill-who=main address-cleanup"));
-    signal("STOP");
     let leaked = on(lab, "agent-1", "task ended '[]'; kill -9 $(cat /run/tasks/ended)");
     lab.eventually_on("agent-1", "the end of its interface", "[ $(ip -o link | grep -c ': cali') = 1 ]");
     assert_eq!(value(lab, "ipam/v2/handle/ended")["id"], "ended");
@@ -251,7 +247,6 @@ fn an_address_is_reserved_until_cleanup(lab: &Lab, running: &str) {
     for key in ["ipam/v2/handle/ended", "v1/host/agent-1/workload/mesos/ended/endpoint"] {
         assert_eq!(value(lab, key), Value::Null, "{key}");
     }
-    signal("CONT");
     an_address_is_in_a_block_a_handle_and_an_endpoint(lab, running);
     // The plug-in cannot release the addresses of a container by its id.
     assert_fails(lab, r#"plugin release '{"uid":"here"}'"#, "AssertionError");

@@ -35,7 +35,7 @@ fn mesos_and_net_modules() {
     a_failure_has_only_the_exit_status(&lab);
     health_checks_run_in_the_network_of_the_task(&lab);
     the_module_releases_addresses_and_then_cleans_up(&lab);
-    the_module_forgets_containers_when_the_agent_restarts(&lab);
+    lab.without_address_cleanup(|| the_module_forgets_containers_when_the_agent_restarts(&lab));
     only_old_logs_of_mesos_are_deleted(&lab);
     a_killed_task_gets_ten_seconds_in_docker_and_three_otherwise(&lab);
     output_is_rotated_also_after_a_restart_of_the_agent(&lab);
