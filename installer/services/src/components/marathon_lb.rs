@@ -104,7 +104,7 @@ fn of_host(cluster: &Cluster, asked: &Asked<'_>, apps: Option<&Value>) -> Vec<Fi
             format!("no application in the load balancer's groups has a healthy task (groups: {groups})");
         return vec![finding(Level::Skipped, why)];
     }
-    let statistics = body(asked, STATISTICS);
+    let statistics = body(asked, STATISTICS).map(|body| dechunked(&body).unwrap_or(body));
     let servers = statistics.as_deref().map_err(Clone::clone).and_then(servers);
     let proxy = Proxy { cluster, host, backends: backends(&config), servers };
     let mut findings = Vec::from_iter(wanted.iter().filter_map(|app| proxy.problem(app)));
@@ -212,6 +212,21 @@ fn has_healthy_task(app: &Value) -> bool {
     let runs = |task: &&Value| task["state"].as_str().is_none_or(|state| state == "TASK_RUNNING");
     let has_address = |task: &Value| app["ipAddress"].is_null() || !items(&task["ipAddresses"]).is_empty();
     items(&app["tasks"]).iter().filter(runs).filter(is_healthy).any(has_address)
+}
+
+/// HAProxy 2 sends its statistics in chunks, even to an HTTP/1.0 client. Returns `None` unless `body` is a complete
+/// sequence of chunks.
+fn dechunked(mut body: &str) -> Option<String> {
+    let mut whole = String::new();
+    loop {
+        let (size, rest) = body.split_once("\r\n")?;
+        let (chunk, rest) = rest.split_at_checked(usize::from_str_radix(size, 16).ok()?)?;
+        if chunk.is_empty() {
+            return Some(whole);
+        }
+        whole.push_str(chunk);
+        body = rest.strip_prefix("\r\n")?;
+    }
 }
 
 /// Reads HAProxy's statistics as CSV (section 9.1 of its management guide). No column before `check_status` can contain

@@ -27,7 +27,9 @@ fn haproxy(servers: &[&str]) -> [Answer; 2] {
         config += &format!("backend {backend}\n  server a\n\n");
         csv += &format!("{backend},FRONTEND,OPEN,,\n{backend},a,{state},\n{backend},BACKEND,UP,,\n");
     }
-    [page(&config), page(&csv)]
+    let (first, second) = csv.split_at(20);
+    let chunks = format!("14\r\n{first}\r\n{:X}\r\n{second}\r\n0\r\n\r\n", second.len());
+    [page(&config), page(&chunks)]
 }
 
 /// The level and the text of the first result, and for how many seconds `verify` repeats it.
