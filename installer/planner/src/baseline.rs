@@ -81,7 +81,8 @@ impl Announced {
             ports: BTreeSet::new(),
         };
         for (container, fate) in fates(plan, desired, facts) {
-            if matches!(fate, Fate::StaysDown | Fate::Deleted) || has_managed_unit(container, desired) {
+            if matches!(fate, Fate::StaysDown | Fate::Deleted) || has_managed_unit(container, desired, facts)
+            {
                 announced.containers.insert(container.name.clone());
                 announced.ports.extend(&container.ports);
             }

@@ -75,8 +75,8 @@ pub(crate) fn managed_names(desired: &DesiredHost) -> BTreeSet<String> {
 }
 
 /// Whether one of the tool's units, or a unit that the run takes over, runs the container.
-pub(crate) fn has_managed_unit(container: &Container, desired: &DesiredHost) -> bool {
-    let mut units = desired.units.iter().chain(&desired.left);
+pub(crate) fn has_managed_unit(container: &Container, desired: &DesiredHost, facts: &Facts) -> bool {
+    let mut units = desired.units.iter().chain(desired.left.iter().filter(|unit| facts.is_ours(&unit.name)));
     container.launcher.as_ref().is_some_and(|launcher| units.any(|unit| unit.name == launcher.unit))
 }
 
@@ -103,7 +103,9 @@ pub(crate) fn fates<'a>(
         // Docker applies restart policies before Calico's driver, which is a container itself, can respond.
         let has_policy = container.starts_with_docker && !container.is_on_calico;
         match cause {
-            _ if managed.contains(&container.name) || has_managed_unit(container, desired) => Fate::Managed,
+            _ if managed.contains(&container.name) || has_managed_unit(container, desired, facts) => {
+                Fate::Managed
+            }
             Cause::Reboot if has_policy || launcher.is_some_and(|it| it.is_enabled) => Fate::Returns,
             Cause::Reboot | Cause::Removal => Fate::StaysDown,
             Cause::Restart if container.is_on_calico && loses_calico => Fate::StaysDown,

@@ -63,9 +63,7 @@ impl Interruption {
         // Whether an agent leaves is decided only when its drain is due.
         let may_leave =
             plan.steps.iter().any(|step| matches!(&step.action, Action::Drain(drain) if !drain.in_place));
-        let stays_stopped = desired.left.iter().any(|unit| unit.tasks.is_some());
         may_leave
-            || stays_stopped
             || changes_agent(plan, desired)
             || Self::of(plan, cluster, desired, facts).is_some_and(|it| it.kills_all)
     }

@@ -43,7 +43,7 @@ pub(crate) fn outages(
         facts.awaits_takeover(&unit.name)
             || facts.receipt.iter().any(|receipt| receipt.found_units.contains(&unit.name))
     };
-    let calico = running("calico-node").filter(|_| desired.unit_with_tasks().is_some());
+    let calico = running("calico-node").filter(|_| desired.units.iter().any(|unit| unit.tasks.is_some()));
     let mut outages = Vec::new();
     if let Some((index, cause)) = containers::cause(plan, facts) {
         outages.extend(containers::outages(plan, desired, facts).into_iter().map(|outage| (index, outage)));

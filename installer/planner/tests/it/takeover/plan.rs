@@ -380,7 +380,9 @@ fn the_sites_docker_restarts_only_if_a_setting_changes() {
                 outages.keys().any(|outage| outage.starts_with("Mesos-DNS has no task names")),
                 "{outages:?}"
             );
-            assert!(outages.keys().any(|outage| outage.ends_with("until Calico is back")), "{outages:?}");
+            let (_, agents) =
+                outages.iter().find(|(outage, _)| outage.ends_with("until Calico is back")).unwrap();
+            assert_eq!(agents.len(), 2, "the master has no tasks");
             let plans = input.hosts.iter().map(|subject| subject.plan.unwrap());
             plans.filter(|plan| plan.restarts().any(|unit| unit.as_str() == "docker.service")).count()
         })
