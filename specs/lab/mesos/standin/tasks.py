@@ -1,13 +1,18 @@
 """The tasks of an agent: launched, monitored, terminated, and recovered after a restart.
 
 Every task is a systemd unit. It waits for the file `go` in its folder below meta/ until its network is ready.
+The transient units of systemd 219 have few settings, so a script sets up the task's output, user and environment.
 """
 
+import contextlib
+import functools
 import glob
 import json
 import logging
 import os
+import pwd
 import re
+import shlex
 import shutil
 import signal
 import subprocess
@@ -21,8 +26,11 @@ from standin.network import Failure, Network
 DOCKERS_SANDBOX = "/mnt/mesos/sandbox"
 DOCKERS_ADDRESSES = "{{.State.Running}}{{range .NetworkSettings.Networks}} {{.IPAddress}}{{end}}"
 RESOURCES = ("cpus", "mem", "disk")
-# The shell enters the sandbox: systemd 247 refuses a working directory with so long a path.
-WAIT_FOR_GO = 'until [ -e "$0" ]; do sleep 0.05; done; cd "$1" && shift && exec "$@"'
+EXECUTOR = """exec >>{stdout} 2>>{stderr}
+echo $$ >{folder}/pids/forked.pid
+until [ -e {folder}/go ]; do sleep 0.05; done
+cd {sandbox} && exec {command}
+"""
 # The properties of a unit. ExecMainCode is 1 for a process that exited, and another number after a signal.
 UNIT = "SubState,MainPID,ExecMainStatus,ExecMainCode"
 # EXECUTOR_SIGNAL_ESCALATION_TIMEOUT in src/slave/constants.cpp of 0.28.2: no flag changes the time between SIGTERM and SIGKILL.
@@ -58,6 +66,27 @@ def write_json(path, value):
 def run(*words):
     how = {"stdin": subprocess.DEVNULL, "capture_output": True, "text": True, "errors": "replace"}
     return subprocess.run(words, check=False, **how)
+
+
+@functools.lru_cache(maxsize=None)
+def shutdown_timeout() -> list:
+    """Returns the option that keeps a task from delaying the host's shutdown, if systemd has it."""
+    has_it = int(run("systemctl", "--version").stdout.split()[1]) >= 239
+    return [f"--property=TimeoutStopSec={ESCALATION_SECONDS}"] if has_it else []
+
+
+def stop_unit(unit: str) -> None:
+    """Sends SIGTERM to a task's processes, and SIGKILL to those that outlast it."""
+    if run("timeout", str(ESCALATION_SECONDS), "systemctl", "stop", unit).returncode != 0:
+        run("systemctl", "kill", "--signal=KILL", unit)
+        run("systemctl", "stop", unit)
+
+
+def as_user(name: str) -> list:
+    """Returns the beginning of a command that runs as a user."""
+    user = pwd.getpwnam(name)
+    groups = ",".join(map(str, os.getgrouplist(name, user.pw_gid)))
+    return ["setpriv", f"--reuid={user.pw_uid}", f"--regid={user.pw_gid}", f"--groups={groups}", "--"]
 
 
 def docker(flags):
@@ -143,7 +172,7 @@ class Tasks(dict):
                 task = Task(folder, read_json(f"{folder}/checkpoint.json"))
             except (OSError, ValueError, KeyError) as damage:
                 logging.warning("What was noted of a task in %s is damaged: %r", folder, damage)
-                run("systemctl", "stop", f"mesos-{os.path.basename(folder)}.service")
+                stop_unit(f"mesos-{os.path.basename(folder)}.service")
                 shutil.rmtree(folder, ignore_errors=True)
                 continue
             if os.path.exists(f"{folder}/executor.sentinel"):
@@ -239,18 +268,17 @@ class Tasks(dict):
         try:
             if own:
                 task.note(addresses=self.network.allocate(*task.network))
+            os.makedirs(f"{task.folder}/pids")
+            with open(f"{task.folder}/executor", "w", encoding="utf-8") as script:
+                script.write(self.executor(task))
             started = run(*self.unit_line(task))
             if started.returncode != 0:
                 raise Failure(started.stderr.strip())
-            pid = int(run("systemctl", "show", "--value", "-p", "MainPID", task.unit).stdout)
-            os.makedirs(f"{task.folder}/pids")
-            write_json(f"{task.folder}/pids/forked.pid", pid)
-            if IS_HYBRID and pid:
+            pid = self.wait_for_executor(task)
+            if IS_HYBRID:
                 with open(f"/sys/fs/cgroup/systemd/{SLICE}/cgroup.procs", "w", encoding="utf-8") as processes:
                     processes.write(str(pid))
             if own:
-                # systemd raises it, and a new namespace of the real agent has it down.
-                run("nsenter", f"--net=/proc/{pid}/ns/net", "ip", "link", "set", "lo", "down")
                 self.network.isolate(*task.network, pid, task.record["addresses"])
                 self.register(task, pid)
             with open(f"{task.folder}/go", "w", encoding="utf-8"):
@@ -258,6 +286,15 @@ class Tasks(dict):
         except Exception as failure:  # An invalid definition must fail its own task only, not the agent.
             task.note("TASK_FAILED", f"Failed to launch container: {failure}")
         task.launching = False
+
+    def wait_for_executor(self, task: Task) -> int:
+        """Returns the executor's PID, which it writes once it is in the task's network namespace."""
+        deadline = time.monotonic() + self.flags.seconds("executor_registration_timeout")
+        while time.monotonic() < deadline:
+            with contextlib.suppress(FileNotFoundError, ValueError):
+                return read_json(f"{task.folder}/pids/forked.pid")
+            time.sleep(0.02)
+        raise Failure("Executor terminated before it registered")
 
     def register(self, task: Task, pid: int) -> None:
         """Connects from the task's network to the agent, as an executor must before it gets its task."""
@@ -269,27 +306,31 @@ class Tasks(dict):
                 raise Failure("Executor terminated before it registered")
             time.sleep(0.1)
 
+    def executor(self, task: Task) -> str:
+        """Returns the script that runs a task."""
+        app, sandbox = task.app, task.record["sandbox"]
+        if task.record["docker"]:
+            words = docker_line(self.flags, task.record)
+        else:
+            words = as_user(app["user"]) if app.get("user") else []
+            words += ["env", *(f"{key}={value}" for key, value in task.record["environment"].items())]
+            words += ["/bin/sh", "-c", app["cmd"]] if app["cmd"] else app["args"]
+        paths = {"folder": task.folder, "sandbox": sandbox}
+        for stream in ("stdout", "stderr"):
+            paths[stream] = logger.destination(bool(self.flags["container_logger"]), task.folder, sandbox, stream)
+        return EXECUTOR.format(command=shlex.join(words), **{name: shlex.quote(path) for name, path in paths.items()})
+
     def unit_line(self, task):
         """Returns the `systemd-run` command for a task."""
-        record, app, sandbox = task.record, task.app, task.record["sandbox"]
-        line = ["systemd-run", f"--unit={task.unit}", "--service-type=exec", "--remain-after-exit"]
+        record, sandbox = task.record, task.record["sandbox"]
+        line = ["systemd-run", f"--unit={task.unit}", "--remain-after-exit", *shutdown_timeout()]
         line += [f"--property=Wants={SLICE}", f"--property=After={SLICE}"] if IS_HYBRID else [f"--slice={SLICE}"]
-        line += [f"--description={task.id}"]
-        line += [f"--property=TimeoutStopSec={ESCALATION_SECONDS}", f"--setenv=MESOS_DIRECTORY={sandbox}"]
-        for setting, stream in (("StandardOutput", "stdout"), ("StandardError", "stderr")):
-            line += [f"--property={setting}=append:{logger.destination(bool(self.flags['container_logger']), task.folder, sandbox, stream)}"]
-        line += ["--property=PrivateNetwork=yes"] if record["own_network"] else []
-        if record["docker"]:
-            # Docker's client looks for its logins there.
-            line += [f"--setenv=HOME={record['sandbox']}"]
-            words = docker_line(self.flags, record)
-        else:
-            line += [f"--setenv={key}={value}" for key, value in record["environment"].items()]
-            line += [f"--uid={app['user']}"] if app.get("user") else []
-            words = ["/bin/sh", "-c", app["cmd"]] if app["cmd"] else app["args"]
-        words = ["/bin/sh", "-c", WAIT_FOR_GO, f"{task.folder}/go", sandbox, *words]
+        line += [f"--description={task.id}", f"--setenv=MESOS_DIRECTORY={sandbox}"]
+        # Docker's client looks for its logins in HOME.
+        line += [f"--setenv=HOME={sandbox}" if record["docker"] else f"--setenv=MESOS_TASK_ID={task.id}"]
+        line += ["unshare", "--net"] if record["own_network"] else []
         # The dollar signs are doubled, or systemd would expand variables.
-        return [*line, *(word.replace("$", "$$") for word in words)]
+        return [*line, "/bin/sh", f"{task.folder}/executor".replace("$", "$$")]
 
     def watch(self):
         """Monitors the tasks; systemd is not asked about those whose processes are known to run. Never returns."""
@@ -352,7 +393,7 @@ class Tasks(dict):
         if name := task.record["docker"]:
             run(*self.stop_line(task))
             run(*docker(self.flags), "rm", "-f", "-v", name)
-        run("systemctl", "stop", task.unit)
+        stop_unit(task.unit)
         run("systemctl", "reset-failed", task.unit)
         # The real agent does this only for containers that it has launched or recovered.
         if self.get(task.id) is task:
