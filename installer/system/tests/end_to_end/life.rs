@@ -63,7 +63,7 @@ fn second_apply(lab: &Lab) {
     assert_eq!(lab.started("agent-1", AGENT), before);
 
     let status = lab.run("status", &[]).exit(0);
-    for (host, count) in [("master-1", 6), ("agent-1", 3), ("agent-2", 3)] {
+    for (host, count) in [("master-1", 6), ("agent-1", 4), ("agent-2", 4)] {
         let services = status.host(host)["services"].as_array().unwrap();
         assert_eq!(services.len(), count, "{status}");
         for service in services {

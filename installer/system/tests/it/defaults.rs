@@ -65,7 +65,8 @@ fn the_team_example_only_leaves_docker_out() {
                 r#"cluster.containerizers = ["mesos"]"#,
                 r#"tls.dir = "tls""#,
                 "vars.docker_log_max_size is not set",
-                "vars.docker_only_mesos_dns is not set"
+                "vars.docker_only_mesos_dns is not set",
+                "vars.mesos_agent_docker_stop_delay is not set"
             ]
         );
     }
