@@ -101,7 +101,8 @@ fn the_manuals_services_are_served_only_with_their_port_and_rule(lab: &mut Lab) 
     lab.inventory.extend(rules.text.parse::<toml::Table>().unwrap());
     lab.set("cluster", "containerizers", vec!["mesos", "docker"]);
     lab.set_roles("agent-1", &["agent", "marathon", "task-address-hook"]);
-    lab.set_roles("agent-2", &["marathon-lb", "calico-node"]);
+    // Its Docker has already set the policy DROP for forwarding.
+    lab.set_roles("agent-2", &["marathon-lb", "calico-node", "calico-forwarding"]);
     // The only agent could not be drained for its new containerizer.
     lab.apps("remove", &["/web"]).exit(0);
     lab.await_tasks(0);
