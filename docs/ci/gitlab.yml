@@ -80,7 +80,7 @@ packages:
         ;;
       el7)
         # What is left of CentOS 7 and of its EPEL is in archives.
-        sed -i -e 's/^mirrorlist=/#&/' -e 's|^#baseurl=http://mirror.centos.org|baseurl=http://vault.centos.org|' /etc/yum.repos.d/CentOS-*.repo
+        sed -i -e 's/^mirrorlist=/#&/' -e 's|^[# ]*baseurl=http://mirror.centos.org|baseurl=http://vault.centos.org|' /etc/yum.repos.d/CentOS-*.repo
         yum install -y https://archives.fedoraproject.org/pub/archive/epel/7/x86_64/Packages/e/epel-release-7-14.noarch.rpm
         sed -i -e 's/^metalink=/#&/' -e 's|^#baseurl=.*/pub/epel/|baseurl=https://archives.fedoraproject.org/pub/archive/epel/|' /etc/yum.repos.d/epel*.repo
         yum install -y $rpms boost-devel gflags-devel glog-devel java-1.8.0-openjdk-devel protobuf-compiler protobuf-devel systemd
