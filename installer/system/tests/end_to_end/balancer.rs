@@ -26,6 +26,9 @@ fn marathon_lb_on_a_host_of_its_own() {
     hosts.retain(|host| host["roles"][0].as_str() != Some("agent"));
     hosts.extend(new);
     lab.set("vars", "marathon_lb_groups", vec!["external".to_owned(), "internal".to_owned()]);
+    // Docker gives this proxy to every container, and nothing listens there.
+    let config = json!({"proxies": {"default": {"httpProxy": "http://127.0.0.1:9"}}});
+    lab.on("agent-2", &format!("mkdir -p /root/.docker && echo '{config}' >/root/.docker/config.json"));
     let run = lab.apply().exit(0);
     assert_eq!(run.totals(), [3, 0, 0, 0, 0], "{run}");
 
