@@ -25,10 +25,14 @@ create)
     [ ! -s refusals ] || { head -n 1 refusals >&2; sed -i 1d refusals; exit 1; }
     ;;
 rm) echo "$*" >>said ;;
+load)
+    echo load >>said
+    put "$(tar -xOf "$last" manifest.json | sed 's/.*"RepoTags":\["\([^"]*\)".*/\1/')" '<none>'
+    ;;
 tag) echo "tag $2 $3" >>said; put "$3" "${2#*@}" ;;
 images)
     case $2 in
-    -q) grep -qF -- "$last " known && echo sha256:id ;;
+    -q) grep -q -- "^$last " known && echo sha256:id ;;
     --digests) echo "REPOSITORY TAG DIGEST ID"; sed -n "s|^$last:\([^ ]*\) \(.*\)|$last  \1  \2  0123  now|p" known ;;
     esac
     ;;
@@ -53,6 +57,7 @@ impl Host {
                 Command::new("chmod").arg("+x").arg(host.0.path().join(name)).status().unwrap().success()
             );
         }
+        fs_err::copy(format!("{SCRIPTS}/../lib/json.sh"), host.0.path().join("json.sh")).unwrap();
         host.lose_images();
         host.registry('0');
         host
@@ -65,6 +70,16 @@ impl Host {
     /// Moves all tags to an image whose digest consists of this digit.
     fn registry(&self, digit: char) {
         fs_err::write(self.0.path().join("registry"), digest(digit)).unwrap();
+    }
+
+    /// Installs the archive of an image that was saved under `name`.
+    fn archive(&self, name: &str) {
+        let manifest = format!(r#"[{{"Config":"id.json","RepoTags":["{name}"],"Layers":[]}}]"#);
+        fs_err::write(self.0.path().join("manifest.json"), manifest).unwrap();
+        let mut tar = Command::new("tar");
+        assert!(
+            tar.args(["-cf", "archive", "manifest.json"]).current_dir(&self.0).status().unwrap().success()
+        );
     }
 
     fn run(&self, program: &str, arguments: &[&str]) -> String {
@@ -88,7 +103,7 @@ impl Host {
     /// Provides an image as a unit does before it starts, and returns the calls that change Docker's images.
     fn ensure(&self, image: &str) -> String {
         fs_err::write(self.0.path().join("said"), "").unwrap();
-        self.run("ensure-image", &["/no/archive", image]);
+        self.run("ensure-image", &["archive", image]);
         fs_err::read_to_string(self.0.path().join("said")).unwrap()
     }
 
@@ -142,5 +157,18 @@ fn an_image_can_be_written_with_its_digest() {
         assert_eq!(host.ensure(&image), format!("pull calico/node@{pinned}\n"));
         assert_eq!(host.digest(&image), pinned);
         assert_eq!(host.ensure(&image), "");
+    }
+}
+
+#[test]
+fn an_archive_from_another_registry_serves_the_image_of_the_same_name() {
+    let (image, copy) = ("calico/node:v1", "registry.example:5000/hub/calico/node:v1");
+    let host = Host::new();
+    host.archive(copy);
+    assert_eq!(host.ensure(image), format!("load\ntag sha256:id {image}\n"));
+    assert_eq!(host.ensure(image), "");
+    assert_eq!(host.ensure(copy), "");
+    for other in ["calico/node:v2", "lico/node:v1", "other.example/calico/node:v1"] {
+        assert_eq!(host.ensure(other), format!("load\npull {other}\n"));
     }
 }
