@@ -18,8 +18,8 @@ pub(super) fn other_architectures(input: &Input<'_>) -> Vec<Problem> {
             let latest = facts.packages.get(&to.name).map(|package| &package.nevra);
             problems.extend(latest.into_iter().chain(&facts.other_architectures).find(stays).map(|other| {
                 let help = format!(
-                    "Run `rpm -e --justdb --nodeps --noscripts {}.{}` on the host. Its files stay in use until the \
-                     run overwrites them.",
+                    "Run `rpm -e --justdb --nodeps --noscripts {}.{}` on the host. That keeps its files for the running \
+                     programs. Note them first with `rpm -ql`: those that the run does not overwrite stay.",
                     other.name, other.arch
                 );
                 subject.problem(Level::Failed, format!("{other} would stay installed beside {to}"), help)
