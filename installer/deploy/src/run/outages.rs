@@ -7,7 +7,6 @@ use super::{HostRun, Mission, Run};
 use facts::Answer;
 use facts::workload::Workload;
 use model::diagnostic::Explain as _;
-use planner::checks::external_servers;
 use planner::plan::{containers, with_outages};
 
 impl Run<'_> {
@@ -39,7 +38,8 @@ impl Run<'_> {
         if !self.hosts.iter().any(is_unread) {
             return;
         }
-        let names = external_servers(self.options.cluster).map(|(_, server)| server.address.as_str());
+        let names =
+            containers::external_servers(self.options.cluster).map(|(_, server)| server.address.as_str());
         let question = [Workload::question(names)];
         let read = |host: &mut HostRun<'_>| {
             if is_unread(host)

@@ -115,6 +115,18 @@ fn a_container_that_serves_an_external_endpoint_excludes_its_host() {
 }
 
 #[test]
+fn the_plan_announces_the_accepted_outage_of_an_external_server() {
+    for (port, is_announced) in [(4001, true), (5000, false)] {
+        let (bench, desired) = cluster("external.etcd.endpoints = ['http://10.0.1.1:4001']", &[]);
+        bench.hosts.host("a1").workload.containers.entry("store".to_owned()).or_default().port = Some(port);
+        let announced = reason(&apply(&bench, &desired).unwrap(), "restart docker");
+        let outage =
+            "`[external.etcd]` loses its server 10.0.1.1:4001; without a quorum, new tasks get no address";
+        assert_eq!(announced.contains(outage), is_announced, "{announced}");
+    }
+}
+
+#[test]
 fn the_next_run_starts_only_what_the_restart_has_left_stopped() {
     let (bench, desired) = cluster("", &["containers"]);
     run(&bench, "registry", |it| it.does_not_start = true);

@@ -1,21 +1,11 @@
 //! Finds the containers that a restart of Docker must not stop.
 
-use std::net::IpAddr;
-
 use super::{Input, Problem, Subject};
-use crate::plan::containers::{Cause, Fate, cause, fates, workload};
-use config::resolve::{Cluster, Member};
+use crate::plan::containers::{Cause, Fate, cause, fates, served_by};
+use config::resolve::Member;
 use facts::running::Program;
-use facts::workload::Container;
-use model::RoleName;
 
 const CONSENT: &str = "pass `--skip-check containers`";
-
-/// The servers in `[external.*]`, each with its role.
-pub fn external_servers(cluster: &Cluster) -> impl Iterator<Item = (&RoleName, &Member)> {
-    let external = cluster.ensembles.iter().filter(|(_, ensemble)| ensemble.external);
-    external.flat_map(|(role, ensemble)| ensemble.members.iter().map(move |member| (role, member)))
-}
 
 pub(super) fn containers(input: &Input<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
@@ -33,10 +23,8 @@ pub(super) fn containers(input: &Input<'_>) -> Vec<Problem> {
                     format!("Let it finish, or run it without `--rm` or from a unit with `Requires=docker.service`. To lose it, {CONSENT}."),
                 ));
             }
-            let mut servers = external_servers(input.cluster).filter(|_| fate != Fate::Survives);
-            if let Some((role, Member { address, port, .. })) =
-                servers.find(|(_, it)| serves(container, it, subject))
-            {
+            let server = served_by(container, input.cluster, subject.desired, subject.facts);
+            if let Some((role, Member { address, port, .. })) = server.filter(|_| fate != Fate::Survives) {
                 let then = if matches!(fate, Fate::Started | Fate::Returns) {
                     ": it returns directly after Docker"
                 } else {
@@ -60,19 +48,5 @@ fn unknown(subject: &Subject<'_>) -> Option<Problem> {
         true => subject
             .exclude(seen, format!("Check `docker ps` on the host. To restart Docker anyway, {CONSENT}.")),
         false => subject.warn(seen, "After the run, check `docker ps -a` on the host."),
-    })
-}
-
-fn serves(container: &Container, server: &Member, subject: &Subject<'_>) -> bool {
-    let known = workload(subject.facts).into_iter().flat_map(|workload| &workload.addresses);
-    let resolved = known.filter(|(name, _)| *name == server.address).map(|(_, address)| *address);
-    let is_local = |address: IpAddr| {
-        let mut networks = subject.facts.environment.networks.iter();
-        address.is_loopback()
-            || address == subject.host.address
-            || networks.any(|it| it.address.addr() == address)
-    };
-    resolved.chain(server.address.parse().ok()).any(|address| {
-        container.addresses.contains(&address) || is_local(address) && container.ports.contains(&server.port)
     })
 }

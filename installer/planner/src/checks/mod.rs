@@ -52,7 +52,6 @@ mod update;
 mod work_dir;
 
 pub use command::Command;
-pub use containers::external_servers;
 pub use mounts::MOUNTS;
 pub use peers::Surroundings;
 pub use reboot::before_reboots;

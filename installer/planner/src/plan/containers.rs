@@ -1,15 +1,17 @@
 //! Plans what happens to the containers that are neither tasks nor the tool's when Docker stops.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 
 use super::actions::noting_containers;
 use super::{Action, HostPlan, StartContainers, Step};
 use config::desired::DesiredHost;
+use config::resolve::{Cluster, Member};
 use facts::Facts;
 use facts::running::Program;
 use facts::workload::{Container, Daemon, Workload};
-use model::UnitName;
 use model::diagnostic::{beginning, commas};
+use model::{RoleName, UnitName};
 
 const DAEMON_JSON: &str = "/etc/docker/daemon.json";
 
@@ -117,6 +119,35 @@ pub(crate) fn fates<'a>(
         }
     };
     workload.running().map(|container| (container, fate(container))).collect()
+}
+
+/// The servers in `[external.*]`, each with its role.
+pub fn external_servers(cluster: &Cluster) -> impl Iterator<Item = (&RoleName, &Member)> {
+    let external = cluster.ensembles.iter().filter(|(_, ensemble)| ensemble.external);
+    external.flat_map(|(role, ensemble)| ensemble.members.iter().map(move |member| (role, member)))
+}
+
+/// The server in `[external.*]` that the container runs, with its role.
+pub(crate) fn served_by<'a>(
+    container: &Container,
+    cluster: &'a Cluster,
+    desired: &DesiredHost,
+    facts: &Facts,
+) -> Option<(&'a RoleName, &'a Member)> {
+    let is_local = |address: IpAddr| {
+        let mut networks = facts.environment.networks.iter();
+        address.is_loopback()
+            || cluster.host(desired.host.as_str()).is_some_and(|host| host.address == address)
+            || networks.any(|it| it.address.addr() == address)
+    };
+    external_servers(cluster).find(|(_, server)| {
+        let known = workload(facts).into_iter().flat_map(|workload| &workload.addresses);
+        let resolved = known.filter(|(name, _)| *name == server.address).map(|(_, address)| *address);
+        resolved.chain(server.address.parse().ok()).any(|address| {
+            container.addresses.contains(&address)
+                || is_local(address) && container.ports.contains(&server.port)
+        })
+    })
 }
 
 /// Whether both the running daemon and the next one have `live-restore`. Without it, the next one stops the containers.

@@ -1,15 +1,17 @@
 //! Announces the outages that a plan's restarts cause beyond the restarted services.
 
-use super::containers::{self, Cause};
+use super::containers::{self, Cause, Fate};
 use super::{Action, HostPlan};
 use config::desired::{DesiredHost, ManagedUnit};
-use config::resolve::Cluster;
+use config::resolve::{Cluster, Member};
 use facts::Facts;
 use model::diagnostic::{beginning, few};
 
 const NAMES: &str = "Mesos-DNS has no task names for 10 to 30 s after each election of a master, unless it reads `state-copy`";
 const ADDRESSES: &str = "this host's tasks with their own addresses can be unreachable until Calico is back";
 const BALANCER: &str = "requests through this host's load balancer fail until it is back";
+const LEADERS: &str = "Mesos and Marathon have no leader until about 30 s after its return, and a load balancer that starts meanwhile serves nothing";
+const NEW_TASKS: &str = "new tasks get no address of their own";
 const REPLACEMENTS: &str =
     "replacement tasks can land on agents whose turn is still to come, and restart again";
 
@@ -48,6 +50,7 @@ pub(crate) fn outages(
     if let Some((index, cause)) = containers::cause(plan, facts) {
         outages.extend(containers::outages(plan, desired, facts).into_iter().map(|outage| (index, outage)));
         if cause == Cause::Restart {
+            outages.extend(of_external_servers(plan, cluster, desired, facts).map(|outage| (index, outage)));
             outages.extend(calico.map(|_| (index, ADDRESSES.to_owned())));
             outages.extend(running("marathon-lb").map(|_| (index, BALANCER.to_owned())));
         }
@@ -86,4 +89,25 @@ pub(crate) fn outages(
         }
     }
     outages
+}
+
+/// The outages of the servers in `[external.*]` whose containers stop with Docker.
+fn of_external_servers(
+    plan: &HostPlan,
+    cluster: &Cluster,
+    desired: &DesiredHost,
+    facts: &Facts,
+) -> impl Iterator<Item = String> {
+    let stopped =
+        containers::fates(plan, desired, facts).into_iter().filter(|(_, fate)| *fate != Fate::Survives);
+    let servers =
+        stopped.filter_map(move |(container, _)| containers::served_by(container, cluster, desired, facts));
+    servers.map(|(role, Member { address, port, .. })| {
+        let effect = match role.as_str() {
+            "zookeeper" => LEADERS,
+            "etcd" => NEW_TASKS,
+            _ => "its clients fail",
+        };
+        format!("`[external.{role}]` loses its server {address}:{port}; without a quorum, {effect}")
+    })
 }
