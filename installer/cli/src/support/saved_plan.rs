@@ -182,7 +182,7 @@ mod tests {
     fn plans_of_earlier_releases_are_compared_and_later_ones_refused() {
         let (mut inventory, _) = planned();
         "lab".clone_into(&mut inventory.name);
-        let [first, second, third, fourth, fifth, sixth, seventh, eighth] = [
+        let [first, second, third, fourth, fifth, sixth, seventh, eighth, ninth] = [
             &include_bytes!("../../tests/stored/3458756/saved-plan.json")[..],
             include_bytes!("../../tests/stored/d61056f/saved-plan.json"),
             include_bytes!("../../tests/stored/0.2.0/saved-plan.json"),
@@ -191,6 +191,7 @@ mod tests {
             include_bytes!("../../tests/stored/0.5.0/saved-plan.json"),
             include_bytes!("../../tests/stored/0.6.0/saved-plan.json"),
             include_bytes!("../../tests/stored/0.7.0/saved-plan.json"),
+            include_bytes!("../../tests/stored/0.8.0/saved-plan.json"),
         ]
         .map(|text| parse("plan.json".into(), text).unwrap());
         assert_eq!(third.hosts[0].steps.len(), 3);
@@ -200,6 +201,7 @@ mod tests {
             (sixth, [3, 4, 3]),
             (seventh, [3, 4, 3]),
             (eighth, [3, 4, 3]),
+            (ninth, [3, 4, 3]),
         ] {
             assert_eq!(saved.hosts.iter().map(|host| host.steps.len()).collect::<Vec<_>>(), steps);
         }
