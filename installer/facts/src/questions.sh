@@ -169,6 +169,8 @@ ask_short() {
         exit
     }
     trap exit EXIT
+    # bash 4.4 runs that trap without the status of an `exec` that finds no program.
+    case $BASH_VERSION in 4.4.*) trap 'case $BASH_COMMAND in "exec "[a-z/]*) exit 127 ;; *) exit ;; esac' EXIT ;; esac
     # bash 4.2 does not run that trap in a process substitution, so `set -e` needs another one.
     case $BASH_VERSION in 4.[23].*) set -E && trap 'case $- in *e*) exit ;; esac' ERR ;; esac
     # During a connection attempt, a handler would not run until the attempt has finished.
