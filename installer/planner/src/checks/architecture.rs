@@ -17,10 +17,10 @@ pub(super) fn other_architectures(input: &Input<'_>) -> Vec<Problem> {
             };
             let latest = facts.packages.get(&to.name).map(|package| &package.nevra);
             problems.extend(latest.into_iter().chain(&facts.other_architectures).find(stays).map(|other| {
+                let package = format!("{}.{}", other.name, other.arch);
                 let help = format!(
-                    "Run `rpm -e --justdb --nodeps --noscripts {}.{}` on the host. That keeps its files for the running \
-                     programs. Note them first with `rpm -ql`: those that the run does not overwrite stay.",
-                    other.name, other.arch
+                    "On the host, list its files with `rpm -ql {package}`, and run `rpm -e --justdb --nodeps --noscripts \
+                     {package}`. Running programs keep the files, and those that the run does not overwrite stay."
                 );
                 subject.problem(Level::Failed, format!("{other} would stay installed beside {to}"), help)
             }));
