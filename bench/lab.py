@@ -1,5 +1,6 @@
 """Booted hosts with an inventory, their subnets, and connections of tasks: the common parts of the programs in this folder."""
 
+import base64
 import ipaddress
 import json
 import os
@@ -7,7 +8,9 @@ import pathlib
 import platform
 import random
 import shlex
+import shutil
 import socket
+import ssl
 import subprocess
 import sys
 import threading
@@ -51,9 +54,13 @@ class Lab:
         folder.mkdir(parents=True, exist_ok=True)
         # What a killed campaign left behind.
         self.lab("down")
+        shutil.rmtree(folder / "tls", ignore_errors=True)
+        self.secrets = folder / "secrets.toml"
+        self.secrets.unlink(missing_ok=True)
         self.lab("up", "--subnet", subnet, "--masters", str(masters), "--agents", str(agents), *options, check=True)
         made = tomllib.loads((folder / "lab/inventory.toml").read_text())
         self.address = {host["name"]: host["address"] for host in made["hosts"]}
+        self.access, self.tls = made["access"], made.get("tls", {})
         self.id = json.loads((folder / "lab/lab.json").read_text())["id"]
         self.log = open(folder / "log", "a", buffering=1)
 
@@ -95,11 +102,28 @@ class Lab:
         """Writes the inventory. JSON's strings, numbers and lists are TOML's. A host without roles is stopped."""
         lab = self.folder / "lab"
         tables = {"ssh": {"user": "root", "connect_timeout": "30s", "identity_file": str(lab / "id_ed25519"), "known_hosts": str(lab / "known_hosts")}} | tables
+        tables = {"access": self.access, "tls": self.tls} | tables
         text = "".join(f"[{name}]\n" + "".join(f"{key} = {json.dumps(value)}\n" for key, value in table.items())
                        for name, table in tables.items())
         for name, address in self.address.items():
             text += f"[[hosts]]\nname = {json.dumps(name)}\naddress = {json.dumps(address)}\nroles = {json.dumps(roles(name))}\n"
         (self.folder / "inventory.toml").write_text(text)
+
+    def admitting(self, *ports: str) -> dict[str, dict[str, list[str]]]:
+        """The table that lets this machine through the firewall to ports that operators do not reach."""
+        return {"access.clients": dict.fromkeys(ports, self.access["from"])}
+
+    def marathon_login(self) -> dict[str, str]:
+        """The HTTP header with Marathon's password."""
+        secret = tomllib.loads(self.secrets.read_text())["marathon_secret"]
+        return {"Authorization": "Basic " + base64.b64encode(f"marathon:{secret}".encode()).decode()}
+
+    def etcd_login(self) -> ssl.SSLContext:
+        """The first master's certificate, which has access to all keys."""
+        tls = self.folder / "tls"
+        context = ssl.create_default_context(cafile=tls / "ca.pem")
+        context.load_cert_chain(tls / "master-1.pem", tls / "master-1.key")
+        return context
 
     def begin(self, command, *arguments):
         """Starts a command of the tool on the inventory."""
@@ -138,10 +162,11 @@ def failures(said):
     return "\n    ".join(found)[:3000]
 
 
-def ask(address, port, line):
+def ask(address, port, line, tls: ssl.SSLContext | None = None):
     """The answer of a service; `None` if it gives none in time or hangs up, `False` if nothing listens."""
     try:
-        with socket.create_connection((address, port), timeout=1) as connection:
+        with (socket.create_connection((address, port), timeout=1) as plain,
+              tls.wrap_socket(plain, server_hostname=address) if tls else plain as connection):
             if not line:
                 return b""
             connection.sendall(line)
@@ -149,7 +174,7 @@ def ask(address, port, line):
             while part := connection.recv(4096):
                 answer += part
             return answer or None
-    except (TimeoutError, ConnectionResetError):
+    except (TimeoutError, ConnectionResetError, ssl.SSLError):
         return None
     except OSError:
         return False

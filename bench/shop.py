@@ -1,4 +1,4 @@
-"""Runs the manual's shop on a lab with `init`'s inventory, and observes it independently of the tool."""
+"""Runs the manual's shop on a lab, and observes it independently of the tool."""
 
 import collections
 import dataclasses
@@ -13,7 +13,7 @@ from typing import Any
 
 from hardware import Hardware, unmount_disks
 from lab import ROOT, Violation
-from like_init import ETCD_TUNING, LikeInit
+from tuned import ETCD_TUNING, TunedLab
 
 EXAMPLE = ROOT / "docs/examples/shop"
 # Each application's command line prefix and port.
@@ -26,7 +26,7 @@ PROGRAMS = {
 }
 # Each database's HTTP method and path prefix for storing an order.
 DATABASES = {"db": ("PUT", ""), "ledger": ("GET", "?")}
-# What differs from `init`'s variables.
+# What differs from the defaults.
 SETTINGS: dict[str, Any] = {
     # The shop fills one agent, on any machine. Memory and disk are measured.
     "mesos_agent_resources": {"cpus": 2},
@@ -47,7 +47,7 @@ class Task:
     address: str
 
 
-class Shop(LikeInit):
+class Shop(TunedLab):
     """Three masters and three agents, of which the last is a spare one."""
 
     def __init__(self, tool: pathlib.Path, folder: pathlib.Path, subnet: str, packages: pathlib.Path) -> None:

@@ -16,8 +16,8 @@ import time
 from collections.abc import Callable
 
 from lab import LIMIT, Violation, failures, set_result
-from like_init import describe
 from shop import DATABASES, SETTINGS, Customer, Shop
+from tuned import describe
 
 # The timeout for the shop to recover by itself. It must be shorter than the ten minutes that Mesos and Marathon wait by default.
 RECOVERY = 300
@@ -36,7 +36,7 @@ def findings(said: str, name: str) -> list[dict[str, str]]:
 
 
 class Events:
-    """Each public method but `run`, `launch` and `initialize` is an event. It returns what it has done."""
+    """Each public method but `run` and `launch` is an event. It returns what it has done."""
 
     def __init__(self, shop: Shop) -> None:
         self.shop = shop
@@ -80,13 +80,6 @@ class Events:
         # Marathon continues the deployment of a killed launch, and the tool advises `--force` to replace it.
         self.run("apps launch", "--file", str(file), *(["--force"] if self.signal else []))
 
-    def initialize(self, *databases: str) -> None:
-        """Launches the shop so that these databases accept new volumes, and then so that they no longer do."""
-        for value in ("yes", "no"):
-            for name in databases:
-                self.shop.apps[name]["env"]["INITIALIZE"] = value
-            self.launch()
-
     def change(self) -> str:
         name = self.chance.choice(["zookeeper_snapshots_kept", "etcd_snapshot_count", "mesos_open_files", "attributes"])
         if name == "attributes":
@@ -127,10 +120,7 @@ class Events:
         name, counts = self.chance.choice([("db", [1, 2]), ("ledger", [2, 1])])
         for count in counts:
             self.shop.apps[name]["instances"] = count
-            if (name, count) == ("ledger", 2):
-                self.initialize(name)
-            else:
-                self.launch()
+            self.launch()
         return f"{name} to {counts[0]} and back"
 
     def back_up(self) -> str:
@@ -297,7 +287,7 @@ def open_shop(shop: Shop) -> Events:
     for agent in shop.hosts("agent"):
         shop.load_image(agent)
     events = Events(shop)
-    events.initialize(*DATABASES)
+    events.launch()
     take(events, Events.back_up, 0)
     return events
 
@@ -329,5 +319,5 @@ def campaign(shop: Shop, seeds: range, only: list[str], results: pathlib.Path | 
     if results:
         release, minutes = shop.inventory["cluster"]["release"], f"{(time.time() - begun) / 60:.0f}"
         result = {"release": release, "events without a violation": len(seeds), "minutes": minutes}
-        set_result(results, "Events on the shop", result | {"unlike `init`": describe(SETTINGS)})
+        set_result(results, "Events on the shop", result | {"unlike the defaults": describe(SETTINGS)})
     return 0

@@ -8,7 +8,7 @@ import time
 from typing import Any
 
 from lab import ROOT, Violation, failures
-from like_init import LikeInit
+from tuned import TunedLab
 
 RECORDS = "/var/tmp/week"
 # The seconds after which a client counts a request as failed.
@@ -94,7 +94,7 @@ class Request:
     seconds: float
 
 
-class Cluster(LikeInit):
+class Cluster(TunedLab):
     def prepare_agents(self) -> None:
         for agent in self.hosts("agent"):
             self.on(agent, f"mkdir -p -m 1777 {RECORDS}; docker inspect {IMAGE} || tar -cT /dev/null | docker import - {IMAGE}")

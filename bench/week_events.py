@@ -165,7 +165,7 @@ class Week:
         self._set_gc_delay("6days")
 
     def renew_certificates(self) -> None:
-        self.cluster.inventory["tls"] |= {"validity": "800d", "renew_before": "370d"}
+        self.cluster.inventory["tls"] = self.cluster.tls | {"validity": "800d", "renew_before": "370d"}
         self._change("apply")
 
     def remove_agent(self) -> None:
@@ -182,7 +182,7 @@ class Week:
         self._change("reboot", "--limit", "master-1")
 
     def master_flag(self) -> None:
-        self.cluster.inventory["vars"]["mesos_master_flags"]["offer_timeout"] = "10mins"
+        self.cluster.inventory["vars"]["mesos_master_flags"] = {"offer_timeout": "10mins"}
         self._change("apply")
 
     def restart_marathon(self) -> None:
@@ -205,6 +205,6 @@ class Week:
         self._change("apply")
 
     def new_secret(self) -> None:
-        file = self.cluster.folder / self.cluster.inventory["access"]["secrets"]
+        file = self.cluster.secrets
         file.write_text(re.sub(r"(?m)^(mesos_agent|marathon)_secret\b.*\n", "", file.read_text()))
         self._change("apply")

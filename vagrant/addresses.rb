@@ -5,18 +5,19 @@ require "json"
 class Addresses
   # VirtualBox allows 192.168.56.0/21, and its own DHCP server hands out 192.168.56.101 and up.
   DEFAULT_SUBNET = "192.168.61".freeze
-  # The default up to release 0.2.0, which recorded no addresses.
-  FORMER_SUBNET = "172.24.197".freeze
   PLACES = (101..254).freeze
 
   # The first three numbers of all addresses.
   attr_reader :subnet
+  # The existing machines whose addresses are not recorded.
+  attr_reader :unknown
 
   def initialize(names, wanted_subnet)
-    existing = Settings.folder.glob("machines/*/*/id").map { |id| id.parent.parent.basename.to_s }
-    kept = existing.empty? ? { "subnet" => DEFAULT_SUBNET, "places" => {} } : recorded
+    existing = Settings.existing_machines
+    kept = existing.any? && file.exist? ? JSON.parse(file.read) : { "subnet" => DEFAULT_SUBNET, "places" => {} }
     @subnet = wanted_subnet.empty? ? kept["subnet"] : wanted_subnet
     @places = kept["places"].slice(*existing)
+    @unknown = existing - @places.keys
     free = PLACES.to_a - @places.values
     names.each { |name| @places[name] ||= free.shift }
   end
@@ -32,11 +33,5 @@ class Addresses
 
   def file
     Settings.folder.join("addresses.json")
-  end
-
-  private
-
-  def recorded
-    file.exist? ? JSON.parse(file.read) : { "subnet" => FORMER_SUBNET, "places" => {} }
   end
 end

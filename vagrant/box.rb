@@ -17,15 +17,13 @@ class Box
       "e6da6b3ec2ed54a44df553fa55c30a6c1e92f90b75c09121dc9adda454344b57"
     )
   }.freeze
-  # The default up to release 0.7.0, which did not record it.
-  FORMER = "almalinux/8".freeze
   # Created by vagrant/lxc-box.
   LAB = "calico-mesos/lab".freeze
 
   # A cluster keeps the default that it was created with.
   def initialize(settings)
     @settings = settings
-    @default = Settings.folder.glob("machines/*/*/id").empty? ? DEFAULT : recorded
+    @default = Settings.existing_machines.any? && file.exist? ? file.read.strip : DEFAULT
   end
 
   # Vagrant never downloads a box whose name it has, so each URL gets its own name.
@@ -73,10 +71,6 @@ class Box
   end
 
   private
-
-  def recorded
-    file.exist? ? file.read.strip : FORMER
-  end
 
   def chosen_name(provider)
     provider == :lxc ? @settings.lxc_box : @settings.box

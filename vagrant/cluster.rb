@@ -3,7 +3,6 @@ require "fileutils"
 require "json"
 require_relative "addresses"
 require_relative "box"
-require_relative "defaults"
 
 # The machines of the cluster, and the inventory that describes them to the installer.
 class Cluster
@@ -11,19 +10,28 @@ class Cluster
 
   # The tool's default pool contains the networks of VirtualBox (192.168.56.0/21) and libvirt (192.168.121.0/24 and the next).
   POOL_BESIDE_HYPERVISORS = "192.168.128.0/17".freeze
+  # The inventory states both locations, because the tool otherwise generates no credentials where CI is set.
+  SECRETS = "secrets.toml".freeze
+  TLS = "tls".freeze
 
   attr_reader :settings, :machines, :box
+  # The existing machines that the settings do not include.
+  attr_reader :surplus
 
   def initialize(settings)
     @settings = settings
-    @defaults = Defaults.new
     @box = Box.new(settings)
-    names = (1..settings.masters).map { |number| ["master", number, settings.master_memory] } +
-            (1..settings.agents).map { |number| ["agent", number, settings.agent_memory] }
-    @addresses = Addresses.new(names.map { |role, number| "#{role}-#{number}" }, settings.subnet)
-    @machines = names.map do |role, number, memory|
-      Machine.new("#{role}-#{number}", role, @addresses.of("#{role}-#{number}"), memory)
-    end
+    names = (1..settings.masters).map { |number| "master-#{number}" } + (1..settings.agents).map { |number| "agent-#{number}" }
+    others = Settings.existing_machines - names
+    @addresses = Addresses.new(names + others, settings.subnet)
+    @machines = names.map { |name| machine(name) }
+    @surplus = others.map { |name| machine(name) }
+  end
+
+  # Refuses existing machines that cannot be part of the cluster. They can be destroyed nevertheless.
+  def check_machines
+    refuse(surplus.map(&:name), "CLUSTER_MASTERS=#{settings.masters} and CLUSTER_AGENTS=#{settings.agents} leave out existing machines")
+    refuse(@addresses.unknown, "the addresses of existing machines are missing from #{@addresses.file}")
   end
 
   def subnet
@@ -45,14 +53,13 @@ class Cluster
   def remember
     settings.remember
     @addresses.remember
-    @defaults.remember
     box.remember
   end
 
   # The text of the inventory. The block returns the private key of a machine, or nil.
   def inventory(provider:, packages:, user:)
     containerizers = settings.containerizers.split(",").map { |name| quote(name.strip) }.join(", ")
-    <<~HEAD + tables(provider) + machines.map { |machine| host(machine, yield(machine)) }.join
+    <<~HEAD + pool(provider) + machines.map { |machine| host(machine, yield(machine)) }.join
       # Do not edit: `vagrant up` and `vagrant provision` overwrite this file.
 
       [cluster]
@@ -66,6 +73,13 @@ class Cluster
       [ssh]
       user = #{quote(user)}
       known_hosts = "known_hosts"
+
+      [access]
+      from = [#{quote("#{subnet}.1")}]  # the computer that runs Vagrant; whoever is listed here controls the cluster
+      secrets = #{quote(SECRETS)}
+
+      [tls]
+      dir = #{quote(TLS)}
     HEAD
   end
 
@@ -81,9 +95,17 @@ class Cluster
     SCRIPT
   end
 
-  # Whether Vagrant has no machine of this name.
-  def gone?(name)
-    Settings.folder.glob("machines/#{name}/*/id").empty?
+  # Records that a machine was created or destroyed. The record outlives a failed command, so that the next one installs.
+  def mark_changed
+    FileUtils.touch(changed_file)
+  end
+
+  def mark_installed
+    FileUtils.rm_f(changed_file)
+  end
+
+  def changed?
+    changed_file.exist?
   end
 
   # The path of the inventory.
@@ -97,27 +119,34 @@ class Cluster
 
   # The passwords and certificates that the tool has generated on this computer.
   def credentials
-    Settings.folder.glob("{secrets.toml,tls}")
+    Settings.folder.glob("{#{SECRETS},#{TLS}}")
   end
 
   # Removes the files about deleted machines.
   def forget
-    [file, known_hosts, @addresses.file, @defaults.file, box.file].each { |path| path.delete if path.exist? }
+    [file, known_hosts, @addresses.file, box.file, changed_file].each { |path| path.delete if path.exist? }
     FileUtils.rm_r(credentials)
     settings.forget
   end
 
   private
 
-  # The settings of `init`, adjusted to the machines' network.
-  def tables(provider)
-    tables = { "vars" => {} }.merge(@defaults.tables)
-    # Every provider gives this computer the first address.
-    tables["access"]&.store("from", "[#{quote("#{subnet}.1")}]")
-    default_pool_fits = provider == :lxc && !subnet.start_with?("192.168.")
-    tables["vars"]["ip_pool"] = quote(POOL_BESIDE_HYPERVISORS) unless default_pool_fits
-    tables["vars"].delete_if { |name, _| name.start_with?("docker_") } unless settings.containerizers.include?("docker")
-    tables.map { |name, table| "\n[#{name}]\n" + table.map { |key, value| "#{key} = #{value}\n" }.join }.join
+  def machine(name)
+    role = name.split("-").first
+    Machine.new(name, role, @addresses.of(name), role == "master" ? settings.master_memory : settings.agent_memory)
+  end
+
+  def refuse(names, problem)
+    raise Settings::Mistake, "#{problem}: run `vagrant destroy #{names.join(' ')}` first" if names.any?
+  end
+
+  def changed_file
+    Settings.folder.join("machines-changed")
+  end
+
+  def pool(provider)
+    default_fits = provider == :lxc && !subnet.start_with?("192.168.")
+    default_fits ? "" : "\n[vars]\nip_pool = #{quote(POOL_BESIDE_HYPERVISORS)}\n"
   end
 
   def host(machine, key)
@@ -126,7 +155,7 @@ class Cluster
       [[hosts]]
       name = #{quote(machine.name)}
       address = #{quote(machine.address)}
-      roles = #{@defaults.roles(machine.role)}
+      roles = [#{quote(machine.role)}]
     HOST
   end
 

@@ -23,12 +23,13 @@ module CalicoMesosInstall
       archive.string
     end
 
-    def initialize(provisioner)
-      @provisioner = provisioner
-      @machine = provisioner.machines.first.last
-      @settings = provisioner.settings
+    def initialize(installation)
+      @installation = installation
+      @machine = installation.first
+      @settings = installation.settings
     end
 
+    # Returns the command that shows the cluster's status.
     def run
       on("mkdir -p keys && chmod 0700 keys")
       bring_inventory
@@ -39,7 +40,7 @@ module CalicoMesosInstall
       build_packages if builds?
       tool("apply inventory.toml --yes")
       tool("verify inventory.toml")
-      @provisioner.say("the cluster is ready; check it with: vagrant ssh #{@machine.name} -c 'cd #{folder} && #{@tool} status inventory.toml'")
+      "vagrant ssh #{@machine.name} -c 'cd #{folder} && #{@tool} status inventory.toml'"
     end
 
     private
@@ -73,9 +74,9 @@ module CalicoMesosInstall
 
     # Uploads the release's packages, without source packages and reports.
     def bring_packages
-      @provisioner.host.build_packages
-      here = @provisioner.packages
-      files = here.glob("#{@provisioner.release}/*/*/build.json").flat_map { |made| made.dirname.children.select(&:file?) }
+      @installation.host.build_packages
+      here = @installation.packages
+      files = here.glob("#{@installation.release}/*/*/build.json").flat_map { |made| made.dirname.children.select(&:file?) }
       bring(files.to_h { |file| ["dist/#{file.relative_path_from(here)}", file] }, instead_of: "dist")
     end
 
@@ -101,9 +102,9 @@ module CalicoMesosInstall
     def own_package
       return if builds?
 
-      found = @provisioner.packages.glob("#{@provisioner.release}/*/*/#{NAME}-[0-9]*.rpm")
+      found = @installation.packages.glob("#{@installation.release}/*/*/#{NAME}-[0-9]*.rpm")
       file = found.find { |path| path.parent.parent.basename.to_s == @settings.distro_of(@machine.provider_name) } || found.first
-      "dist/#{file.relative_path_from(@provisioner.packages)}" if file
+      "dist/#{file.relative_path_from(@installation.packages)}" if file
     end
 
     # The header digest distinguishes builds of the same version.
@@ -114,15 +115,15 @@ module CalicoMesosInstall
     end
 
     def bring_inventory
-      @provisioner.machines.each { |node, made| upload(@provisioner.private_key(made), "keys/#{node.name}") }
+      @installation.machines.each { |node, made| upload(@installation.private_key(made), "keys/#{node.name}") }
       on("chmod 0600 keys/*")
-      write("known_hosts", @provisioner.known_hosts)
-      write("inventory.toml", @provisioner.cluster.inventory(provider: @machine.provider_name, packages: "dist", user: user) { |node| "keys/#{node.name}" })
+      write("known_hosts", @installation.known_hosts)
+      write("inventory.toml", @installation.cluster.inventory(provider: @machine.provider_name, packages: "dist", user: user) { |node| "keys/#{node.name}" })
     end
 
     # A cluster that was installed from this computer accepts only the credentials that it got then.
     def bring_credentials
-      @provisioner.cluster.credentials.each do |path|
+      @installation.cluster.credentials.each do |path|
         name = path.basename.to_s
         next if @machine.communicate.test("test -e #{folder}/#{name}")
 
@@ -136,7 +137,7 @@ module CalicoMesosInstall
     end
 
     def on(command)
-      @provisioner.say(command)
+      @installation.say(command)
       status = @machine.communicate.execute("mkdir -p #{folder} && cd #{folder} && #{command}", error_check: false) do |_, data|
         @machine.ui.info(data, new_line: false, prefix: false)
       end
@@ -151,7 +152,7 @@ module CalicoMesosInstall
 
       folders = files.keys.map { |to| File.dirname(to).shellescape }.uniq
       on("rm -rf #{instead_of} && mkdir -p #{folders.join(' ')}")
-      @provisioner.say("uploading #{instead_of}")
+      @installation.say("uploading #{instead_of}")
       files.each { |to, from| @machine.communicate.upload(from.to_s, "#{folder}/#{to}") }
     end
 

@@ -33,6 +33,11 @@ class Settings
     Pathname.new(ENV["VAGRANT_DOTFILE_PATH"] || ".vagrant").expand_path(__dir__)
   end
 
+  # The names of the machines that Vagrant has created and not destroyed.
+  def self.existing_machines
+    folder.glob("machines/*/*/id").map { |id| id.parent.parent.basename.to_s }.sort
+  end
+
   # Stores the settings of the environment for later commands.
   def remember
     return forget if from_environment.empty?

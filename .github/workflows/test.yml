@@ -14,12 +14,32 @@ jobs:
     timeout-minutes: 120
     # The tests need Debian 12. They boot hosts on overlay mounts, which cannot lie on the container's own overlay.
     container:
-      image: rust:1-bookworm
+      # A later Rust has new lints, which .ci/run denies.
+      image: rust:1.95-bookworm
       options: --privileged --init
-      volumes: [/tmp, /var/cache, /var/lib/containers, /var/lib/lxc, /var/tmp]
+      volumes: [/tmp, /var/cache, /var/lib/containers, /var/lib/lxc, /var/tmp, "/lib/modules:/lib/modules:ro"]
     steps:
       - uses: actions/checkout@v7
       - run: git config --global --add safe.directory "$PWD" && rustup component add clippy rustfmt
+      - name: Load the kernel modules that Felix needs
+        run: |
+          apt-get update
+          apt-get install --yes --no-install-recommends kmod
+          modprobe --all ip_tables ip6_tables
+      # Only a cgroup without processes can delegate its controllers.
+      - name: Delegate cgroups, for the memory limits of Vagrant's machines
+        working-directory: /sys/fs/cgroup
+        run: |
+          mkdir job
+          pids=$(cat cgroup.procs)
+          for pid in $pids; do echo "$pid" >job/cgroup.procs || true; done
+          sed 's/[^ ]*/+&/g' cgroup.controllers >cgroup.subtree_control
+      - name: Install micromamba, for scripts/test-el
+        working-directory: /tmp
+        run: |
+          curl -fsSL -o micromamba.tar.bz2 https://conda.anaconda.org/conda-forge/linux-64/micromamba-2.9.0-0.tar.bz2
+          echo '8761c382127e6363bd9e0a2451aa3ef90d071a79133f736e2f759a3bf13040dd  micromamba.tar.bz2' | sha256sum --check
+          tar -xf micromamba.tar.bz2 -C /usr/local bin/micromamba
       - run: .ci/run
 
   oldest-rust:

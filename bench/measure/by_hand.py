@@ -2,6 +2,7 @@
 
 import collections
 import concurrent.futures
+import pathlib
 import re
 import shlex
 import subprocess
@@ -14,6 +15,7 @@ STEP = re.compile(r"^## \d+\. ([^\n]*)\n(.*?)(?=^## \d+\. |\Z)", re.MULTILINE | 
 CODE = re.compile(r"^(```+)sh\n(.*?)\n\1$", re.MULTILINE | re.DOTALL)
 NEEDS = re.compile(r"need `([^`]+)` to be healthy on (\d+) of")
 HEALTHY = re.compile(r"Wait until `(.*)\.service` is healthy")
+SECRET = re.compile(r"to `[^`/]+(/[^`]+)` in the output directory")
 # In seconds, for all steps of a host.
 TIMEOUT = 600
 
@@ -21,8 +23,8 @@ TIMEOUT = 600
 class Installation:
     """The hosts wait for each other where their pages say so. A needed role has a unit of the same name."""
 
-    def __init__(self, pages: dict[Host, str]) -> None:
-        self.pages = pages
+    def __init__(self, pages: dict[Host, str], rendered: pathlib.Path) -> None:
+        self.pages, self.rendered = pages, rendered
         self.healthy: collections.Counter[str] = collections.Counter()
         self.changed = threading.Condition()
 
@@ -43,6 +45,9 @@ class Installation:
                 elif code and heading.startswith("Copy the packages"):
                     for program, *words in map(shlex.split, code[2].splitlines()):
                         call(program, *options, *words)
+                elif code and (secret := SECRET.search(text)):
+                    content = shlex.quote((self.rendered / f"{host.name}{secret[1]}").read_text())
+                    execute(shell, f"printf %s {content} | install -D -m 0600 /dev/stdin {secret[1]}\n{code[2]}")
                 elif code:
                     execute(shell, code[2])
                 with self.changed:

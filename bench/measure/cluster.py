@@ -7,7 +7,7 @@ import dataclasses
 import json
 import os
 import pathlib
-import re
+import shutil
 import sys
 import tomllib
 from collections.abc import Iterator
@@ -17,14 +17,12 @@ from by_hand import Installation
 from hosts import Host, ssh
 from shell import ROOT, Failed, call, seconds
 from tools import WORK, Ours, Pyinfra, profile
-from workloads import BY_HAND, FIRST, FLOOR, FLOORS, INIT, NOTE, NOTHING, SECURE, TASKS
+from workloads import BY_HAND, FIRST, FLOOR, FLOORS, NOTE, NOTHING, TASKS
 
 MASTERS, AGENTS = 3, 7
 RECEIPT = "cat /var/lib/calico-mesos-install/receipt.json"
 # Short runs vary most.
 REPETITIONS = 5
-# The settings of `init` that the workload with TLS and secrets leaves at their defaults.
-BEYOND_SECURE = r"(?m)^(firewall|from|strict|mesos_hardening|mesos_dns_\w+) = .*\n"
 # Creates an image for tasks from calico-node, which every agent has.
 IMAGE = """docker export calico-node | docker import - bench"""
 
@@ -57,6 +55,9 @@ class Bed:
         if (self.lab / "lab.json").exists():
             self.inventory.unlink(missing_ok=True)
             call(self.program, "lab", "down", "--dir", self.lab)
+        # Each first run generates its own secrets and certificates.
+        shutil.rmtree(self.lab / "tls", ignore_errors=True)
+        (self.lab / "secrets.toml").unlink(missing_ok=True)
 
     def command(self, *words: str) -> list[str | pathlib.Path]:
         return [self.program, "--roles", WORK / Ours.name, words[0], self.inventory, *words[1:]]
@@ -86,18 +87,12 @@ class Cluster:
                     self.floor(NOTHING, hosts)
                     self.apply_change()
                     self.floor(NOTE, hosts)
-                self.time_import(hosts)
                 if self.rival and number == 0:
                     self.compare(self.rival, hosts)
                 if number == 0:
                     self.with_tasks(hosts)
-        with self.booted("--like-init") as hosts:
-            whole = self.bed.inventory.read_text()
-            for workload, text in {SECURE: re.sub(BEYOND_SECURE, "", whole), INIT: whole}.items():
-                self.bed.inventory.write_text(text)
-                call(*self.bed.command("apply", "--yes"))
-                call(*self.bed.command("verify"))
-                self.repeat(workload, hosts)
+        with self.booted() as hosts:
+            self.time_import(hosts)
         return {"masters": MASTERS, "agents": AGENTS, "seconds": self.seconds, "profiles": self.profiles, "programs": self.programs,
                 "import": self.imports}
 
@@ -108,6 +103,10 @@ class Cluster:
 
     def time_import(self, hosts: list[Host]) -> None:
         """Alternates between `init --import`, which must find all hosts, and a `plan` with nothing to do."""
+        # The import reads etcd without a certificate.
+        self.bed.inventory.write_text(self.bed.inventory.read_text() + '[tls]\nmode = "off"\n')
+        call(*self.bed.command("apply", "--yes"))
+        call(*self.bed.command("verify"))
         config = self.bed.lab / "home/.ssh/config"
         config.parent.mkdir(parents=True, exist_ok=True)
         config.write_text(f"IdentityFile {hosts[0].key}\nUserKnownHostsFile {hosts[0].known_hosts}\n")
@@ -139,16 +138,21 @@ class Cluster:
 
     def by_hand(self, hosts: list[Host]) -> float:
         """The seconds of the steps of `explain`, after which nothing may be left to do."""
-        installation = Installation({host: call(*self.bed.command("explain", "--host", host.name)) for host in hosts})
+        # `plan` generates the secrets and certificates.
+        call(*self.bed.command("plan"))
+        installation = Installation({host: call(*self.bed.command("explain", "--host", host.name)) for host in hosts}, self.render())
         took = float(seconds(installation.run))
         call(*self.bed.command("plan", "--detailed-exitcode"))
         return took
 
+    def render(self) -> pathlib.Path:
+        rendered = self.bed.lab.parent / "rendered"
+        call(*self.bed.command("render", "--out", str(rendered)))
+        return rendered
+
     @contextlib.contextmanager
     def booted(self, *options: str) -> Iterator[list[Host]]:
         with self.bed.booted(MASTERS, AGENTS, "--var", f"bench_note={self.note}", *options) as hosts:
-            if "--like-init" not in options:
-                self.edit('containerizers = ["mesos"]', 'containerizers = ["mesos", "docker"]')
             self.edit("roles = [", 'roles = ["bench-notes", ')
             yield hosts
 
@@ -198,7 +202,7 @@ class Cluster:
 
     def compare(self, rival: Pyinfra, hosts: list[Host]) -> None:
         """Has pyinfra maintain the same packages, files and units. It cannot form the cluster, so it makes no first run."""
-        rendered = self.bed.lab.parent / "rendered"
+        rendered = self.render()
         receipts = map(json.loads, ssh(hosts, RECEIPT))
         entries = [(host.name, {"ssh_hostname": host.door, "ssh_user": "root", "ssh_key": str(host.key),
                                 "ssh_known_hosts_file": str(host.known_hosts), "rendered": str(rendered / host.name),
@@ -208,7 +212,7 @@ class Cluster:
         for workload in (NOTHING, NOTE):
             if workload == NOTE:
                 self.change()
-            call(*self.bed.command("render", "--out", str(rendered)))
+                self.render()
             deploy = [rival.venv / "bin/pyinfra", "-y", "cluster_hosts.py", WORK / "pyinfra/cluster.py"]
             self.keep(workload, rival.name, seconds(call, *deploy, cwd=rival.folder))
             # Exits with 0 only if pyinfra has produced the same state as this tool.
@@ -217,5 +221,5 @@ class Cluster:
 
 def quick_start(bed: Bed) -> dict[str, float]:
     """The seconds of the first `apply` and of `verify --tasks`, as `scripts/quickstart` runs them."""
-    with bed.booted(1, 2, "--like-init"):
+    with bed.booted(1, 2):
         return {"apply": seconds(call, *bed.command("apply", "--yes")), "verify": seconds(call, *bed.command("verify", "--tasks"))}

@@ -4,10 +4,10 @@ import json
 import pathlib
 import tomllib
 
-from shell import ROOT, Failed, call, cost
+from shell import ROOT, call, cost
 
 MASTERS = 5
-INIT_AGENTS = 2000
+DNS_AGENTS = 2000
 
 
 def all_packages() -> set[str]:
@@ -23,18 +23,14 @@ def inventory_of(count):
     tables = [f'[[hosts]]\nname = "{role}-{{{before + 1}..{before + number}}}"\naddress = "10.64.{network}.{{1..{number}}}"\n'
               f'roles = ["{role}"]\n' for network, (role, before, number) in enumerate(hosts)]
     return (f'[cluster]\nname = "light"\nrelease = "lab"\ncontainerizers = ["mesos", "docker"]\n'
-            f'[access]\nfirewall = "nftables"\n[packages]\nprovided = {json.dumps(sorted(packages))}\n' + "".join(tables))
+            f'[packages]\nprovided = {json.dumps(sorted(packages))}\n' + "".join(tables))
 
 
-def of_init(tool: pathlib.Path, scale: pathlib.Path, folder: pathlib.Path) -> dict[str, dict[str, dict[str, float]]]:
-    """What `init`'s inventory costs with and without `task-dns`. Neither program generates keys."""
-    printed = call(tool, "init", "--agents", INIT_AGENTS)
-    printed = printed.replace("[packages]\n", f"[packages]\nprovided = {json.dumps(sorted(all_packages()))}\n")
-    without = printed.replace(', "task-dns"', "")
-    if without == printed:
-        raise Failed("`init` no longer assigns `task-dns`")
-    inventory, runs = folder / "init.toml", {}
-    for name, text in (("with", printed), ("without", without)):
+def of_task_dns(tool: pathlib.Path, scale: pathlib.Path, folder: pathlib.Path) -> dict[str, dict[str, dict[str, float]]]:
+    """What an inventory costs with and without `task-dns`. Neither program generates keys."""
+    whole = inventory_of(MASTERS + DNS_AGENTS)
+    inventory, runs = folder / "task-dns.toml", {}
+    for name, text in (("with", whole), ("without", whole + "[vars]\ntask_dns = false\n")):
         inventory.write_text(text)
         # The stage `facts` mostly imitates hosts.
         lines = [line.split("\t") for line in call(scale, "stages", inventory).splitlines() if not line.startswith("facts")]
@@ -53,4 +49,4 @@ def stages(tool, scale, folder, count):
     for line in [*call(scale, "stages", inventory).splitlines(), call(scale, "tasks", few).strip()]:
         what, took, memory = line.split("\t")
         runs[what] = {"seconds": float(took), "memory": int(memory)}
-    return {"hosts": count, "runs": runs, "init": {"agents": INIT_AGENTS} | of_init(tool, scale, folder)}
+    return {"hosts": count, "runs": runs, "task-dns": {"agents": DNS_AGENTS} | of_task_dns(tool, scale, folder)}

@@ -6,15 +6,14 @@ from statistics import median
 from typing import Any
 
 from tools import Ours, Pyinfra
-from workloads import ADDED, ALONE, BY_HAND, CUT, FIRST, FLOOR, INIT, LATENCY, NOTE, NOTHING, SECURE, TASKS, VALUE
+from workloads import ADDED, ALONE, BY_HAND, CUT, FIRST, FLOOR, LATENCY, NOTE, NOTHING, TASKS, VALUE
 
 Target = collections.namedtuple("Target", "what unit limit measured")
 
 
 def cluster(figures: dict[str, Any]) -> Iterator[Target]:
-    for workload, other, unit, limit in ((NOTHING, FLOOR, "× `ssh true`", 2.5), (SECURE, FLOOR, "× `ssh true`", 3.2),
-                                         (INIT, FLOOR, "× `ssh true`", None),
-                                         (TASKS, FLOOR, "× `ssh true`", None), (NOTE, FLOOR, "× `ssh true`", 3.6),
+    others = [(workload, FLOOR, "× `ssh true`", None) for workload in figures["seconds"] if workload not in (FIRST, NOTHING, NOTE)]
+    for workload, other, unit, limit in ((NOTHING, FLOOR, "× `ssh true`", 2.5), *others, (NOTE, FLOOR, "× `ssh true`", 3.6),
                                          (NOTE, Pyinfra.name, "× pyinfra", 0.5), (FIRST, BY_HAND, "× the steps of `explain`", 1.25),
                                          (FIRST, FLOOR, "× (scp + dnf)", None)):
         if other in (by_tool := figures["seconds"].get(workload, {})):
@@ -51,11 +50,11 @@ def offline(figures):
     for what in ("validate", "render", "plan"):
         yield Target(f"{what}, {figures['hosts']:,} hosts", "s", 2, figures["runs"][what]["seconds"])
         yield Target(f"{what}, {figures['hosts']:,} hosts", "MB", 500, megabytes(figures["runs"][what]))
-    if init := figures.get("init"):
-        for what, run in init["with"].items():
+    if dns := figures.get("task-dns"):
+        for what, run in dns["with"].items():
             for key, unit in (("seconds", "time"), ("memory", "memory")):
-                yield Target(f"{what}, `init`'s {init['agents']:,} agents", f"× the {unit} without `task-dns`", 1.5,
-                             run[key] / init["without"][what][key])
+                yield Target(f"{what}, {dns['agents']:,} agents", f"× the {unit} without `task-dns`", 1.5,
+                             run[key] / dns["without"][what][key])
     yield Target("judging 10,000 tasks", "s", 1, figures["runs"]["tasks"]["seconds"])
     yield Target("judging 10,000 tasks", "MB", 100, megabytes(figures["runs"]["tasks"]))
 

@@ -44,6 +44,8 @@ class Ours:
         text = (f'[cluster]\nname = "bench"\nrelease = "lab"\ncontainerizers = ["mesos"]\n'
                 f'[packages]\nrepo = "{self.repository}"\n'
                 f'[ssh]\nuser = "root"\nidentity_file = "{hosts[0].key}"\nknown_hosts = "{hosts[0].known_hosts}"\n'
+                # Plain SSH, whose work this must equal, installs no firewall and generates no keys.
+                f'[access]\nfirewall = "external"\n[tls]\nmode = "off"\n'
                 f'[rollout]\nagents_at_once = "100%"\n'
                 f'[vars]\nbench_value = {value}\nbench_note = {note}\nname_resolution = "dns"\n')
         for host in hosts:

@@ -12,8 +12,7 @@ from tools import Ours
 FLOOR = "SSH"
 FLOORS = {FLOOR: [], "SSH, tuned": TUNED}
 FIRST, NOTHING, NOTE, VALUE = "first run", "nothing to do", "one variable, no restart", "one variable, three restarts"
-SECURE, TASKS, BY_HAND = "nothing to do, TLS and secrets", "nothing to do, ten tasks an agent", "by hand"
-INIT = "nothing to do, all of init's settings"
+TASKS, BY_HAND = "nothing to do, ten tasks an agent", "by hand"
 SLOW, ADDED, ALONE = "the same, one host with 100 ms of latency", "one host added", "that host alone"
 LATENCY, CUT = "nothing to do, 50 ms of latency", "first run, cut at 70 %"
 

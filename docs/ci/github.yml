@@ -116,7 +116,7 @@ jobs:
             elif .type == "package-unchanged" then "- unchanged \(.package)"
             elif .type == "package-failed" then "- **failed** \(.package)\n```\n\(.error[-3000:])\n```"
             elif .type == "error" then "- **error**\n```\n\(.message[:3000])\n```"
-            elif .type == "summary" then "- rpmlint: \(.lint.errors) errors, \(.lint.warnings) warnings"
+            elif .type == "summary" and .lint then "- rpmlint: \(.lint.errors) errors, \(.lint.warnings) warnings"
             else empty end' build.jsonl >>"$report"
 
       - name: Upload the report

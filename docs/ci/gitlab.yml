@@ -69,18 +69,19 @@ packages:
   before_script:
     # The build requirements. If your packages need more, `build --check` lists them.
     - |
-      common="autoconf automake ca-certificates cpio git jq libtool make patch rpmlint skopeo tar"
+      common="autoconf automake ca-certificates cpio git jq libtool make patch skopeo tar"
       rpms="$common apr-devel createrepo_c cyrus-sasl-devel cyrus-sasl-md5 gcc-c++ gnupg2 libcurl-devel rpm-build rpm-sign
         subversion-devel zlib-devel"
       case $DISTRO in
       debian12)
         apt-get update
         apt-get install -y --no-install-recommends $common createrepo-c default-jdk-headless g++ gnupg libapr1-dev \
-          libcurl4-openssl-dev libsasl2-dev libsasl2-modules libsvn-dev libzookeeper-mt-dev rpm rpm2cpio zlib1g-dev
+          libcurl4-openssl-dev libsasl2-dev libsasl2-modules libsvn-dev libzookeeper-mt-dev rpm rpm2cpio rpmlint zlib1g-dev
         ;;
       el7)
         # What is left of CentOS 7 and of its EPEL is in archives.
         sed -i -e 's/^mirrorlist=/#&/' -e 's|^[# ]*baseurl=http://mirror.centos.org|baseurl=http://vault.centos.org|' /etc/yum.repos.d/CentOS-*.repo
+        yum makecache || sed -i 's|http://vault.centos.org/centos/.releasever|https://archive.kernel.org/centos-vault/7.9.2009|' /etc/yum.repos.d/CentOS-*.repo
         yum install -y https://archives.fedoraproject.org/pub/archive/epel/7/x86_64/Packages/e/epel-release-7-14.noarch.rpm
         sed -i -e 's/^metalink=/#&/' -e 's|^#baseurl=.*/pub/epel/|baseurl=https://archives.fedoraproject.org/pub/archive/epel/|' /etc/yum.repos.d/epel*.repo
         yum install -y $rpms boost-devel gflags-devel glog-devel java-1.8.0-openjdk-devel protobuf-compiler protobuf-devel systemd
@@ -89,7 +90,7 @@ packages:
         ;;
       el8) dnf install -y --enablerepo=powertools $rpms java-11-openjdk-devel systemd ;;
       el9) dnf install -y --enablerepo=crb $rpms java-17-openjdk-devel systemd-rpm-macros ;;
-      fedora) dnf install -y $rpms java-25-openjdk-devel systemd-rpm-macros ;;
+      fedora) dnf install -y $rpms java-25-openjdk-devel rpmlint systemd-rpm-macros ;;
       esac
     - export PATH="$CI_PROJECT_DIR/.tool:$PATH"
     # A variable of type "File", protected: merge requests from forks do not have it, and build without signatures.
@@ -120,7 +121,7 @@ packages:
         elif .type == "package-unchanged" then "- unchanged \(.package)"
         elif .type == "package-failed" then "- **failed** \(.package)\n```\n\(.error[-3000:])\n```"
         elif .type == "error" then "- **error**\n```\n\(.message[:3000])\n```"
-        elif .type == "summary" then "- rpmlint: \(.lint.errors) errors, \(.lint.warnings) warnings"
+        elif .type == "summary" and .lint then "- rpmlint: \(.lint.errors) errors, \(.lint.warnings) warnings"
         else empty end' build.jsonl >>"$report"
   artifacts:
     when: always

@@ -8,6 +8,7 @@ It also allows traffic only with the host's first address, which may not be the 
 
 import http.client
 import json
+import os
 import subprocess
 import sys
 import urllib.parse
@@ -17,7 +18,8 @@ Json = Dict[str, Any]
 
 MODULES = "/calico/modules.json"
 SETTINGS = "/etc/sysconfig/calico"
-PROFILES = "/v2/keys/calico/v1/policy/profile"
+KEYS = "/v2/keys"
+PROFILES = KEYS + "/calico/v1/policy/profile"
 # The rule key that holds the peer's network, by direction.
 PEER = {"inbound_rules": "src_net", "outbound_rules": "dst_net"}
 
@@ -35,15 +37,21 @@ def setting(name: str) -> str:
     return {key: value for key, _, value in pairs}[name]
 
 
-def etcd(method: str, path: str, value: Optional[Json] = None) -> Json:
-    """Returns the key's JSON value after the request."""
+def node(method: str, path: str, value: Optional[Json] = None) -> Json:
+    """Returns etcd's node after the request."""
     body = None if value is None else urllib.parse.urlencode({"value": json.dumps(value)})
     connection = http.client.HTTPConnection(setting("ETCD_AUTHORITY"), timeout=20)
     connection.request(method, path, body, {"Content-Type": "application/x-www-form-urlencoded"})
     response = connection.getresponse()
     if response.status >= 300:
         raise OSError(f"etcd answers {method} {path} with status {response.status}")
-    return dict(json.loads(json.load(response)["node"]["value"]))
+    return dict(json.load(response)["node"])
+
+
+def drop_addresses(container: str) -> None:
+    """net-modules has just released them. The plugin would do so again, although another task may have them by now."""
+    for endpoint in node("GET", f"{KEYS}/calico/v1/host/{os.uname().nodename}/workload/mesos/{container}/endpoint").get("nodes", []):
+        node("PUT", KEYS + endpoint["key"], {**json.loads(endpoint["value"]), "ipv4_nets": [], "ipv6_nets": []})
 
 
 def raise_loopback(pid: int) -> None:
@@ -59,7 +67,7 @@ def lacks(rules: List[Json], wanted: Json) -> bool:
 def open_agent(hostname: str) -> None:
     """Adds the agent's address to the profile that all tasks of the host have."""
     path = f"{PROFILES}/default_{hostname}/rules"
-    profile = etcd("GET", path)
+    profile = json.loads(node("GET", path)["value"])
     is_changed = False
     for direction, peer in PEER.items():
         wanted = {"action": "allow", peer: setting("IP") + "/32"}
@@ -67,7 +75,7 @@ def open_agent(hostname: str) -> None:
             profile[direction].append(wanted)
             is_changed = True
     if is_changed:
-        etcd("PUT", path, profile)
+        node("PUT", path, profile)
 
 
 def answer(text: bytes) -> bytes:
@@ -76,6 +84,8 @@ def answer(text: bytes) -> bytes:
     if call["command"] == "isolate" and call["args"].get("hostname"):
         # The plugin names the host's profile after the name that the agent announces, but policy rules use the inventory's.
         call["args"]["hostname"] = setting("HOSTNAME")
+    if call["command"] == "cleanup":
+        drop_addresses(call["args"]["container_id"])
     output = subprocess.run([plugin()], input=json.dumps(call).encode(), stdout=subprocess.PIPE, check=False).stdout
     if call["command"] == "isolate" and output and not json.loads(output).get("error"):
         raise_loopback(call["args"]["pid"])

@@ -5,6 +5,8 @@
 firewall_state() {
     local now loaded=''
     now=$(exec nft list table inet calico-mesos-install 2>/dev/null) || { echo missing && return; }
+    # The executors' ports change with the tasks.
+    [[ $now != *'chain executors {'* ]] || now=$(exec sed '/chain executors {/,/}/d' <<<"$now")
     [ ! -e /run/cluster-firewall.loaded ] || loaded=$(</run/cluster-firewall.loaded)
     if [[ $now == "$loaded" ]]; then
         echo loaded

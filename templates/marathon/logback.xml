@@ -2,12 +2,14 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- Written by calico-mesos-install: change the inventory, not this file. -->
 <!-- Marathon's own configuration, without the lines that it repeats for each task or application while nothing changes.
-     Their loggers also report failures, so the lines are dropped by their text. -->
+     Their loggers also report failures, so the lines are dropped by their text.
+     A message also loses everything from an application's command or environment on, since those contain passwords. -->
+[%- set values = `{'(?s)((?:App|Pod)Definition[(][^,]*,|, (?:cmd|args)=|Command[(]|"(?:cmd|args|env)":).*?([\\n][\\t]at |[\\n]?\\z)', '$1[redacted]$2'}` %]
 <configuration>
     <shutdownHook class="ch.qos.logback.core.hook.DelayingShutdownHook"/>
     <appender name="stdout" class="ch.qos.logback.core.ConsoleAppender">
         <encoder>
-            <pattern>%replace({{ "[" }}%date] %level %message \(%logger:%thread\)%n){'(?s)^.{25} INFO (?:{{ [
+            <pattern>%replace({{ "[" }}%date] %level %replace(%message){{ values }} \(%logger:%thread\)%n){'(?s)^.{25} INFO (?:{{ [
                 "Received status update for task [^ ]+: TASK_RUNNING [(]Reconciliation: ",
                 "Received status for task [^ ]+ with version [^ ]+ and healthy .true",
                 "Forwarding health result .Healthy[(]",
@@ -15,7 +17,7 @@
                 "Already running [0-9]+ instances of ",
                 "reconcile [^ ]+ with latest version ",
                 "addAllFor [^ ]+ version "
-            ] | join(sep="|") }}).*', ''}</pattern>
+            ] | join(sep="|") }}).*', ''}%replace(%xEx){{ values }}%nopex</pattern>
         </encoder>
     </appender>
     <appender name="async" class="ch.qos.logback.classic.AsyncAppender">

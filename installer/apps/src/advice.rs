@@ -3,7 +3,8 @@
 use serde_json::Value;
 
 use super::AppDefinition;
-use super::view::{App, marathon_role};
+use super::definition::items;
+use super::view::marathon_role;
 use config::resolve::Cluster;
 use model::diagnostic::closest;
 use policy::Kind;
@@ -78,18 +79,6 @@ pub(crate) fn volume_owner(app: &AppDefinition) -> Option<String> {
     })
 }
 
-/// A note for a launch that creates a volume.
-pub(crate) fn volume_guard(wanted: &AppDefinition, current: &App) -> Option<String> {
-    let existing = current.instances.max(current.tasks.len() as u64);
-    (wanted.has_volume() && wanted.instances() > existing).then(|| {
-        format!(
-            "if an agent of {} is lost, Marathon restarts its task on an empty volume; to make it wait for its \
-             data instead, see docs/volumes.md#wait-for-the-data",
-            wanted.id()
-        )
-    })
-}
-
 /// Returns the names of the Docker networks that an app definition uses, apart from Docker's built-in networks. The
 /// syntax of every Marathon version is recognized.
 pub fn networks(app: &Value) -> impl Iterator<Item = &str> {
@@ -98,10 +87,6 @@ pub fn networks(app: &Value) -> impl Iterator<Item = &str> {
     let named = items(&app["networks"]).iter().map(|network| &network["name"]);
     let all = parameters.map(|one| &one["value"]).chain([&app["ipAddress"]["networkName"]]).chain(named);
     all.filter_map(Value::as_str).filter(|name| !BUILT_IN.contains(name))
-}
-
-pub(crate) fn items(list: &Value) -> &[Value] {
-    list.as_array().map_or(&[], Vec::as_slice)
 }
 
 #[cfg(test)]

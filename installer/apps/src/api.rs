@@ -101,6 +101,11 @@ impl Call {
         }
     }
 
+    /// Resets the delay between the launches of an app, which grows with each failed task, by default up to an hour.
+    pub(crate) fn reset_delay(id: &str) -> Self {
+        Self { method: "DELETE", path: format!("/v2/queue{id}/delay"), body: String::new() }
+    }
+
     /// Wipes these tasks from Marathon and releases their volumes. Mesos before 1.0 keeps the volume directories and
     /// their data.
     pub fn release(ids: &[&str]) -> Self {

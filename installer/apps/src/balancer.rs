@@ -5,7 +5,8 @@
 
 use serde_json::Value;
 
-use crate::advice::{items, networks};
+use crate::advice::networks;
+use crate::definition::items;
 use crate::{AppDefinition, Event};
 use config::resolve::{Cluster, ClusterHost};
 use model::diagnostic::{Explanation, commas};

@@ -76,6 +76,7 @@ impl View {
         let loss = "the application lost its persistent volume";
         let data = format!("its original data is on {lost}, and `apps recover` restores that data");
         match (condition, cause) {
+            _ if app.is_held() => (Condition::Stuck, Some(format!("{loss}, and waits; {data}"))),
             (Condition::Running, _) => {
                 (Condition::Replaced, Some(format!("{loss} and is running on a new, empty one; {data}")))
             }
@@ -87,7 +88,7 @@ impl View {
     fn condition_of_tasks(&self, app: &App) -> (Condition, Option<String>) {
         let unreachable: Vec<&Task> = app.unreachable_tasks().collect();
         if !unreachable.is_empty() {
-            let (tasks, outlook) = (of_its_tasks(&unreachable), self.outlook(app.has_volumes()));
+            let (tasks, outlook) = (of_its_tasks(&unreachable), self.outlook(app.waits_for_data()));
             let serving = app.still_serving();
             let cause = format!("the agent of {tasks} is unreachable ({serving} still serving); {outlook}");
             return (Condition::Stuck, Some(cause));
@@ -143,7 +144,12 @@ impl View {
             return (Condition::Stuck, obstacle);
         }
         if is_within(&app.version, STARTING) {
-            return (Condition::Waiting, None);
+            // A new definition does not end an outage until one of its tasks serves.
+            let earlier = app.earlier_failure().filter(|last| is_within(&last.timestamp, RECENT));
+            return match earlier.filter(|_| is_short && app.serving_tasks().next().is_none()) {
+                Some(failure) => (Condition::Failing, Some(crash(app, failure))),
+                None => (Condition::Waiting, None),
+            };
         }
         match failure {
             // The failure is not recent, but still explains the missing tasks: Marathon delays each relaunch longer
@@ -185,6 +191,17 @@ impl View {
             let cause =
                 "Marathon cannot reserve the persistent volume without `mesos_role` in `marathon_options`";
             return Some(Obstacle::Cluster(cause.to_owned()));
+        }
+        let is_recent =
+            |failure: &Failure| self.since(&failure.timestamp).is_some_and(|passed| passed < RECENT);
+        if let Some(failure) =
+            app.own_failure().filter(|failure| failure.is_denied_start() && is_recent(failure))
+        {
+            return Some(Obstacle::Cluster(format!(
+                "{} has not given a task its volume; `journalctl -u mesos-slave` there has the reason, such as \
+                 an unreachable `volume-gate` (docs/volumes.md#wait-for-the-data)",
+                failure.host.as_deref().unwrap_or("an agent")
+            )));
         }
         let is_host_fault =
             |failure: &&Failure| HOST_FAULTS.iter().any(|part| failure.message.contains(part));
@@ -312,6 +329,16 @@ mod tests {
     }
 
     #[test]
+    fn a_new_definition_does_not_hide_that_no_task_serves() {
+        let after = |time: &str| {
+            let failure = failure("TASK_FAILED", time, "11:00");
+            condition(json!({"version": "2030-01-01T11:59:50.000Z", "tasks": [], "lastTaskFailure": failure}))
+        };
+        assert!(after("11:59").starts_with("failing"));
+        assert_eq!(after("11:30"), "waiting: ");
+    }
+
+    #[test]
     fn a_restart_on_a_volume_is_no_failure_once_it_has_succeeded() {
         for message in ["Executor terminated", "Container terminated"] {
             let mut met = failure("TASK_FAILED", "11:59", "11:00");
@@ -343,14 +370,28 @@ mod tests {
     }
 
     #[test]
-    fn a_database_that_rejects_its_replacement_volume_shows_the_loss() {
+    fn a_database_waits_for_its_lost_volume_unless_it_opts_out() {
         let lost = json!({"state": "TASK_LOST", "host": "b", "stagedAt": "1", "localVolumes": [{}]});
         let tasks = json!([lost, {"state": "TASK_STAGING", "host": "a", "localVolumes": [{}]}]);
-        for (state, shown) in [("TASK_LOST", "stuck"), ("TASK_FAILED", "failing")] {
-            let text =
-                condition(json!({"tasks": tasks, "lastTaskFailure": failure(state, "11:59", "11:00")}));
+        for (behavior, shown) in [
+            ("WAIT_FOREVER", "stuck: the application lost its persistent volume, and waits;"),
+            ("RELAUNCH_AFTER_TIMEOUT", "failing"),
+        ] {
+            let text = condition(json!({"tasks": tasks, "residency": {"taskLostBehavior": behavior},
+                "lastTaskFailure": failure("TASK_FAILED", "11:59", "11:00")}));
             assert!(text.starts_with(shown) && text.contains("its original data is on b,"), "{text}");
         }
+    }
+
+    #[test]
+    fn a_first_start_that_the_agent_denies_is_not_blamed_on_the_application() {
+        let mut denied = failure("TASK_FAILED", "11:59", "11:00");
+        denied["message"] =
+            "Failed to launch container: Failed to change the ownership of the persistent volume at '/v'"
+                .into();
+        let text = condition(json!({"tasks": [], "lastTaskFailure": denied}));
+        assert!(text.starts_with("stuck: a has not given a task its volume"), "{text}");
+        assert_eq!(condition(json!({"lastTaskFailure": denied})), "running: ", "as after a recovery");
     }
 
     #[test]

@@ -3,9 +3,9 @@
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{is_from, nested_keys};
+use super::{is_from, keys};
 use model::Version;
-use model::diagnostic::{Explain, Explanation, quantity};
+use model::diagnostic::{Explain, Explanation, closest, quantity};
 
 /// A valid app definition, as far as it can be checked without Marathon.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -64,14 +64,12 @@ impl AppDefinition {
     /// Adapts the definition to a version of Marathon.
     ///
     /// # Errors
-    /// This version would reject the definition.
+    /// This version would reject the definition, or run something else than it says.
     pub fn for_marathon(mut self, marathon: &Version) -> Result<Self, BadDefinition> {
-        if self.0["container"]["docker"]["network"] == "USER" && !is_from(marathon, "1.2") {
-            let wrong = format!(
-                "  /container/docker/network: Marathon {marathon} does not support \"USER\"; remove it, \
-                 and set the network in `parameters`: {{\"key\": \"net\", \"value\": \"NAME\"}}"
-            );
-            return Err(BadDefinition { app: format!("the app {}", self.id()), wrong: vec![wrong] });
+        let mut validator = Validator { wrong: Vec::new() };
+        validator.for_marathon(&self.0, marathon);
+        if !validator.wrong.is_empty() {
+            return Err(BadDefinition { app: format!("the app {}", self.id()), wrong: validator.wrong });
         }
         // If an app specifies no ports, Marathon's `PUT` gives it one host port by default, and then rejects the app
         // for having both a host port and `ipAddress`. An empty `ports` list prevents that.
@@ -127,7 +125,7 @@ fn is_sibling(id: &str, other: &str) -> bool {
 /// The keys of an app that no version of Marathon reads.
 fn unknown_keys(app: &Value) -> impl Iterator<Item = &str> {
     let given = app.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null());
-    given.map(|(key, _)| key.as_str()).filter(|key| !KEYS.contains(key))
+    given.map(|(key, _)| key.as_str()).filter(|key| keys::of_app().all(|known| known != *key))
 }
 
 /// Splits an app or group ID into its components. `.` and `..` are resolved as in a file path, which is what Marathon
@@ -182,14 +180,7 @@ impl Validator {
             return self.wrong("/", "an app must be a JSON object");
         }
         // Report likely typos: Marathon would ignore a misspelt key and launch the app without the setting.
-        let mut ignored = Vec::new();
-        for key in unknown_keys(app) {
-            match model::diagnostic::closest(key, KEYS.iter().copied()) {
-                Some(near) => self.wrong(&format!("/{key}"), format!("unknown key; did you mean `{near}`?")),
-                None => ignored.push(key),
-            }
-        }
-        for (path, near) in nested_keys::misspelt(app) {
+        for (path, near) in keys::misspelt(app) {
             self.wrong(&path, format!("unknown key; did you mean `{near}`?"));
         }
         self.id(&app["id"]);
@@ -245,7 +236,8 @@ impl Validator {
                 self.wrong("/", "needs `cmd`, `args` or a `container`");
                 // Also report the unknown keys, because one of them was probably meant to be `cmd`, `args` or
                 // `container`.
-                ignored.iter().for_each(|key| self.wrong(&format!("/{key}"), "unknown key"));
+                let unlike = unknown_keys(app).filter(|key| closest(key, keys::of_app()).is_none());
+                unlike.for_each(|key| self.wrong(&format!("/{key}"), "unknown key"));
             }
             _ => {}
         }
@@ -258,6 +250,31 @@ impl Validator {
         self.constraints(&app["constraints"]);
         self.container(&app["container"]);
         self.discovery(&app["ipAddress"]["discovery"]["ports"]);
+    }
+
+    /// The rules that do not apply to a definition that Marathon has stored, to which a rollback must be able to return.
+    fn for_marathon(&mut self, app: &Value, marathon: &Version) {
+        for (path, instead) in keys::dropped(app, marathon) {
+            self.wrong(&path, format!("Marathon {marathon} would ignore this key; {instead}"));
+        }
+        if app["container"]["docker"]["network"] == "USER" && !is_from(marathon, "1.2") {
+            let why = format!(
+                "Marathon {marathon} does not support \"USER\"; remove it, and set the network in `parameters`: \
+                 {{\"key\": \"net\", \"value\": \"NAME\"}}"
+            );
+            self.wrong("/container/docker/network", why);
+        }
+        // Only Marathon's own checks take 0 for "never" (`failure` in src/health-check/main.cpp of Mesos 0.28.2).
+        for (index, check) in items(&app["healthChecks"]).iter().enumerate() {
+            let is_of_mesos =
+                check["protocol"].as_str().is_some_and(|it| it == "COMMAND" || it.starts_with("MESOS_"));
+            if is_of_mesos && check["maxConsecutiveFailures"].as_f64() == Some(0.0) {
+                self.wrong(
+                    &format!("/healthChecks/{index}/maxConsecutiveFailures"),
+                    "with 0, Mesos kills the task at the first failed check; to never kill it, write 2147483647",
+                );
+            }
+        }
     }
 
     fn id(&mut self, id: &Value) {
@@ -341,50 +358,9 @@ impl Validator {
     }
 }
 
-/// The top-level keys of an app definition that at least one supported Marathon version accepts.
-pub(super) const KEYS: [&str; 41] = [
-    "acceptedResourceRoles",
-    "args",
-    "backoffFactor",
-    "backoffSeconds",
-    "check",
-    "cmd",
-    "constraints",
-    "container",
-    "cpus",
-    "dependencies",
-    "disk",
-    "env",
-    "executor",
-    "fetch",
-    "gpus",
-    "healthChecks",
-    "id",
-    "instances",
-    "ipAddress",
-    "killSelection",
-    "labels",
-    "maxLaunchDelaySeconds",
-    "mem",
-    "networks",
-    "portDefinitions",
-    "ports",
-    "readinessChecks",
-    "requirePorts",
-    "residency",
-    "role",
-    "secrets",
-    "storeUrls",
-    "taskKillGracePeriodSeconds",
-    "tty",
-    "unreachableStrategy",
-    "upgradeStrategy",
-    "uris",
-    "user",
-    "version",
-    "versionInfo",
-    "resourceLimits",
-];
+pub(crate) fn items(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}
 
 #[cfg(test)]
 mod tests {
@@ -402,6 +378,16 @@ mod tests {
         assert_eq!(sent("/shop/web", "1.1.5"), json!(["/shop/db"]));
         assert_eq!(sent("/shop/web", "1.1.7"), json!(["/infra/db", "/shop/db"]));
         assert_eq!(sent("/web", "1.1.5"), json!(["/infra/db", "/shop/db"]));
+    }
+
+    #[test]
+    fn zero_failures_are_an_error_where_they_kill_at_once() {
+        let is_accepted = |(protocol, most): (&str, u32)| {
+            let check = json!({"protocol": protocol, "maxConsecutiveFailures": most});
+            let app = AppDefinition::try_from(json!({"id": "db", "cmd": "x", "healthChecks": [check]}));
+            app.unwrap().for_marathon(&"1.1.5".parse().unwrap()).is_ok()
+        };
+        assert_eq!([("COMMAND", 0), ("COMMAND", 1), ("HTTP", 0)].map(is_accepted), [false, true, true]);
     }
 
     #[test]

@@ -18,6 +18,7 @@ mod serving;
 mod tests;
 
 pub use before_reset::before_reset;
+pub use downtime::unknown_applications;
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -156,8 +157,9 @@ impl Procedure for Move {
             return Ok(());
         }
         // Do not wait for applications whose tasks cannot run on other agents. Those tasks restart when this agent is
-        // back.
+        // back, or after `apps recover` if it leaves with their volumes.
         load.apps.retain(|app| self.others_can_start(app) && load.pinned.iter().all(|(id, _)| *id != app.id));
+        load.apps.retain(|app| !app.waits_for_data());
         self.leave(hosts, &load)
     }
 
@@ -271,16 +273,23 @@ impl Move {
         // then unknown, and counts as zero.
         let (own, others): (Vec<&Agent>, Vec<&Agent>) = agents.iter().partition(|agent| self.is(agent));
         let mut used = own.first().map(|agent| agent.used_resources).unwrap_or_default();
-        let mut staying = 0;
+        let mut unawaited = 0;
         for app in resident.iter().chain(&unprotected) {
             for _ in app.live_tasks().filter(|task| is_here(task)) {
                 used = used.plus(-1.0, Resources::of(app));
-                staying += 1;
+                unawaited += 1;
             }
         }
-        if staying < tasks.len() {
+        if unawaited < tasks.len() {
+            let rivals = self.rivals(view, is_here);
+            let used =
+                rivals.iter().fold(used, |sum, (app, count)| sum.plus(*count as f64, Resources::of(app)));
+            let fix = match few(rivals.iter().map(|(app, _)| &app.id)) {
+                ids if ids.is_empty() => MAKE_ROOM.to_owned(),
+                ids => format!("scale down {ids}, which Marathon would relaunch too, or {MAKE_ROOM}"),
+            };
             has_room(used, &others)
-                .map_err(|why| self.refusal(&why, apps.iter().map(|app| &app.id), MAKE_ROOM))?;
+                .map_err(|why| self.refusal(&why, apps.iter().map(|app| &app.id), &fix))?;
         }
         if let Some((_, why)) = pinned.first().filter(|_| !self.reboots) {
             return Err(self.refusal(why, pinned.iter().map(|(id, _)| id), MAKE_ROOM));

@@ -3,8 +3,8 @@
 
 use serde_json::{Map, Value};
 
-use super::definition::{KEYS, parse_id};
-use super::{AppDefinition, BadDefinition, Dependencies};
+use super::definition::parse_id;
+use super::{AppDefinition, BadDefinition, Dependencies, keys};
 use model::diagnostic::closest;
 
 /// The status keys that Marathon adds to the apps in its responses. They are stripped, since Marathon treats a request
@@ -142,7 +142,7 @@ pub(super) fn put_below(id: &mut Value, parent: &str) {
 /// Whether an unknown key in a group definition can be treated as a harmless comment. That is not the case if the key
 /// resembles a real group or app key. Such a key was probably meant to have an effect, but Marathon would ignore it.
 fn is_comment(key: &str) -> bool {
-    closest(key, ["apps", "groups", "pods", "scaleBy"].into_iter().chain(KEYS.iter().copied())).is_none()
+    closest(key, ["apps", "groups", "pods", "scaleBy"].into_iter().chain(keys::of_app())).is_none()
 }
 
 fn is_empty(value: &Value) -> bool {

@@ -39,8 +39,8 @@ pub const CHECKS: &[NamedCheck] = &[
     },
     NamedCheck {
         name: VOLUMES,
-        about: "no task is waiting for a persistent volume that is missing from its agent, and every `apps \
-             recover` has finished; warns if a volume is lost or orphaned",
+        about: "no application is waiting for a persistent volume that is lost or missing from its agent, and \
+             every `apps recover` has finished; warns about other unused volumes",
     },
 ];
 
@@ -178,7 +178,8 @@ fn applications(view: &View) -> Vec<Finding> {
     let finding = |app: &App| {
         let (condition, cause) = view.condition(app);
         // Skip an app whose problem is a lost task or a lost volume, because other checks report those.
-        if matches!(condition, Condition::Lost | Condition::Replaced | Condition::Recovering) {
+        if matches!(condition, Condition::Lost | Condition::Replaced | Condition::Recovering) || app.is_held()
+        {
             return None;
         }
         let seen = format!("{} is {condition}: {}", app.id, cause?);
@@ -254,8 +255,10 @@ fn unused_volumes(cluster: &Cluster, view: &View, app: &App) -> Vec<Finding> {
         )
     };
     let lost = app.tasks.iter().filter(|task| task.has_lost_volumes()).map(|task| {
-        let state = format!("was lost with its agent, so {} no longer uses the task's data in", app.id);
-        finding(task, Level::Warned, state, recover())
+        let (level, effect) =
+            if app.is_held() { (Level::Failed, "waits for") } else { (Level::Warned, "no longer uses") };
+        let state = format!("was lost with its agent, so {} {effect} the task's data in", app.id);
+        finding(task, level, state, recover())
     });
     let dropped = app.tasks.iter().filter(|task| view.misses_volume(task)).map(|task| {
         let state = format!("of {} cannot start, because its agent no longer has the volume", app.id);

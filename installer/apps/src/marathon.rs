@@ -16,10 +16,15 @@ use model::diagnostic::{Explain, Explanation};
 /// The maximum number of an app's versions that are read. Marathon keeps 25 by default.
 const MOST_VERSIONS: usize = 50;
 
+/// How often a command sends a request that gets no response. An overloaded Marathon misses some.
+pub(crate) const ATTEMPTS: usize = 3;
+
 /// Marathon instances. Any of them will do, because each forwards requests to the leader.
 #[derive(Debug, Clone)]
 pub(crate) struct Marathon {
     instances: Vec<(HostName, HttpRequest)>,
+    /// Whether requests that are safe to repeat get [`ATTEMPTS`].
+    repeats: bool,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -82,7 +87,8 @@ impl Marathon {
             let port = host.port("marathon_port").unwrap_or(8080);
             (host.name.clone(), HttpRequest::get(host.interface(), port, "/"))
         };
-        Self { instances: hosts.into_iter().filter(|host| host.runs("marathon")).map(instance).collect() }
+        let instances = hosts.into_iter().filter(|host| host.runs("marathon")).map(instance).collect();
+        Self { instances, repeats: false }
     }
 
     pub(crate) fn hosts(&self) -> impl Iterator<Item = &HostName> {
@@ -90,14 +96,19 @@ impl Marathon {
     }
 
     /// Narrows the client to the first instance that responds, so that no request goes to two of them.
-    pub(crate) fn find(&self, hosts: &mut dyn Hosts) -> Result<(Self, Info), Explanation> {
+    pub(crate) fn find(&self, hosts: &mut dyn Hosts, pause: Duration) -> Result<(Self, Info), Explanation> {
         if self.instances.is_empty() {
             return Err(no_instance());
         }
         let mut causes = Vec::new();
         for instance in &self.instances {
-            match send(hosts, instance, &Call::info(), Duration::ZERO) {
-                Ok(info) => return Ok((Self { instances: vec![instance.clone()] }, Info::read(&info))),
+            match send(hosts, instance, &Call::info(), pause) {
+                Ok(info) => {
+                    return Ok((
+                        Self { instances: vec![instance.clone()], repeats: true },
+                        Info::read(&info),
+                    ));
+                }
                 Err(MarathonError::Unreachable(why)) => causes.push(why),
                 Err(error) => causes.push(error.explanation().prefixed(format!("{}: ", instance.0))),
             }
@@ -120,11 +131,18 @@ impl Marathon {
         hosts: &mut dyn Hosts,
         call: &Call,
     ) -> Result<Value, MarathonError> {
+        let attempts = if self.repeats && ["GET", "PUT"].contains(&call.method) { ATTEMPTS } else { 1 };
         let mut last = MarathonError::Unreachable(no_instance());
-        for instance in &self.instances {
-            match send(hosts, instance, call, pause) {
-                Err(error) if !error.is_final() => last = error,
-                result => return result,
+        for pause in [pause].into_iter().chain([PAUSE; ATTEMPTS]).take(attempts) {
+            for instance in &self.instances {
+                match send(hosts, instance, call, pause) {
+                    Err(error) if !error.is_final() => last = error,
+                    // The change may be rejected because its first request has arrived.
+                    Err(_) if self.repeats && matches!(last, MarathonError::Unconfirmed(_)) => {
+                        return Err(last);
+                    }
+                    result => return result,
+                }
             }
         }
         Err(last)

@@ -29,6 +29,20 @@ pub(crate) fn obstacle(app: &App, ended: impl Fn(&Task) -> bool, agents: &[Agent
     })
 }
 
+/// How many tasks of `app` Marathon can launch on the agents that are open, once those that `ended` selects are killed.
+pub(crate) fn relaunched(
+    app: &App,
+    ended: impl Fn(&Task) -> bool,
+    agents: &[Agent],
+    is_open: impl Fn(&Agent) -> bool,
+) -> usize {
+    /// Bounds the work for an application that needs no resources.
+    const MOST: u64 = 10_000;
+    let staying = Vec::from_iter(app.live_tasks().filter(|task| !ended(task)));
+    let missing = app.instances.saturating_sub(staying.len() as u64).min(MOST);
+    places(app, &staying, missing as usize, agents, is_open)
+}
+
 /// Checks whether any of the candidate `agents`, active or not, can accept another task of `app`. Returns the reason if
 /// none can, and `None` otherwise. `all` lists every agent of the cluster, and is used to count the app's existing
 /// tasks against its constraints.

@@ -11,11 +11,14 @@ use serde_json::{Value, json};
 use config::desired::{DesiredHost, HealthCheck, Probe};
 use config::resolve::{Cluster, ClusterHost};
 use facts::Question;
+use facts::finding::{Finding, Level, NamedCheck};
 use facts::proof::Proof;
+use model::diagnostic::{beginning, few};
 use policy::Stored;
 
 const HOSTS: &str = "/calico/v1/host";
 const PROFILES: &str = "/calico/v1/policy/profile";
+const TIERS: &str = "/calico/v1/policy/tier";
 const DOCKER: &str = "/docker/network/v1.0/network";
 
 /// An address that Calico routes to a container.
@@ -100,6 +103,29 @@ pub fn policy(proof: &Proof<'_>) -> Option<Stored> {
     .ok()
 }
 
+pub const TIERS_CHECK: NamedCheck = NamedCheck {
+    name: "policy-tiers",
+    about: "no Calico tier overrides the rules of netgroups and networks",
+};
+
+/// The query for [`tiers`].
+pub fn tiers_question(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -> Option<Question> {
+    question(cluster, host, desired, TIERS)
+}
+
+/// Fails if a tier has policies. Felix applies them before any profile (`_build_to_or_from_chain` in fiptgenerator.py).
+pub fn tiers(proof: &Proof<'_>) -> Option<Finding> {
+    let values = values(proof, TIERS)?;
+    let policies = values.iter().filter_map(|(key, _)| key.split_once("/policy/"));
+    let policies = few(policies.map(|(tier, policy)| format!("`{policy}` in the tier `{tier}`")));
+    let seen =
+        beginning(format!("policies that the tool cannot evaluate override the groups' rules: {policies}"));
+    let help =
+        format!("Express them as rules in the inventory, run `apply`, and then delete {TIERS} in etcd.");
+    (!policies.is_empty())
+        .then(|| Finding::new(TIERS_CHECK.name, None, Level::Failed, seen).with_remedy(help))
+}
+
 /// Builds the query that reads all keys below an etcd directory. Returns `None` if `host` should not run it.
 ///
 /// Normally, every host with an etcd member runs the query. If etcd is external to the cluster, only the first Calico
@@ -155,4 +181,29 @@ fn values_in(answer: &str, directory: &str) -> Option<Vec<(String, String)>> {
         open.extend(nodes);
     }
     Some(values)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fake::SITE;
+    use crate::view::tests::http;
+    use facts::proof::Asked;
+
+    #[test]
+    fn a_tier_fails_once_it_has_a_policy() {
+        let (cluster, desired) = &*SITE;
+        let host = cluster.with_role("etcd").next().unwrap();
+        let desired = desired.iter().find(|desired| desired.host == host.name).unwrap();
+        let finding = |key: &str| {
+            let tree = json!({"node": {"nodes": [{"key": format!("{TIERS}/site/{key}"), "value": "{}"}]}});
+            let answers = [(tiers_question(cluster, host, desired).unwrap(), http(&tree))];
+            let asked =
+                Asked { host, desired, packages: &BTreeMap::new(), answers: answers.into_iter().collect() };
+            tiers(&Proof { cluster, hosts: vec![asked] })
+        };
+        assert!(finding("metadata").is_none());
+        let found = finding("policy/open").unwrap();
+        assert!(found.fails() && found.seen.ends_with("`open` in the tier `site`"), "{found:?}");
+    }
 }

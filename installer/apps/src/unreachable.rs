@@ -49,7 +49,7 @@ impl View {
             agent.active.then(|| "Marathon may place new tasks there, which cannot start".to_owned()),
         ];
         let effects = Vec::from_iter(effects.into_iter().flatten()).join("; ");
-        let outlook = self.outlook(apps.iter().any(|app| app.has_volumes()));
+        let outlook = self.outlook(apps.iter().any(|app| app.waits_for_data()));
         (!effects.is_empty())
             .then(|| format!("the agent {} is unreachable: {effects}; {outlook}", agent.hostname))
     }
@@ -71,19 +71,19 @@ impl View {
             let volume = if app.has_volumes() { ", with a volume" } else { "" };
             format!("{} ({} of {}{volume})", app.id, count(app), app.instances)
         }));
-        let outlook = self.outlook(apps.iter().any(|app| app.has_volumes()));
+        let outlook = self.outlook(apps.iter().any(|app| app.waits_for_data()));
         let serving =
             few(apps.iter().map(|app| format!("{} of {}", quantity(app.still_serving(), "task"), app.id)));
         format!("the agent is unreachable, and ran {shares}; still serving: {serving}; {outlook}")
     }
 
     /// What happens to the tasks of an agent that stays away.
-    pub(crate) fn outlook(&self, has_volumes: bool) -> String {
+    pub(crate) fn outlook(&self, waits_for_data: bool) -> String {
         let when = match self.master.as_ref().and_then(|master| master.agent_timeout) {
             Some(timeout) => format!("once the agent has been away for {}", elapsed(timeout)),
             None => "once the master has removed the agent".to_owned(),
         };
-        let volumes = if has_volumes { ", and its volumes with empty ones" } else { "" };
+        let volumes = if waits_for_data { ", and those with volumes wait for `apps recover`" } else { "" };
         format!("{when}, Marathon replaces its tasks{volumes}")
     }
 }

@@ -144,11 +144,8 @@ impl View {
 
 /// The Mesos role in which Marathon reserves resources. Without such a role, Marathon cannot create persistent volumes.
 pub fn marathon_role(cluster: &Cluster) -> Option<&str> {
-    let places = [("marathon_options", "mesos_role"), ("marathon_environment", "MARATHON_MESOS_ROLE")];
     cluster.running("marathon").find_map(|host| {
-        places
-            .iter()
-            .find_map(|(var, key)| host.vars.get(*var)?[key].as_str().filter(|role| !role.is_empty()))
+        host.vars.get("marathon_options")?["mesos_role"].as_str().filter(|role| !role.is_empty())
     })
 }
 

@@ -2,8 +2,9 @@
 //!
 //! An agent keeps its volumes across reboots and changes of its agent ID. However, Marathon 1.1.5 gives a volume only
 //! to the task that the volume was created for, and only if Marathon has seen that task exit. A task that is lost with
-//! its agent is replaced by a task with an empty volume (`LaunchedOnReservation` in Task.scala). If Marathon does not
-//! know a volume's task, it destroys the volume (OfferMatcherReconciler.scala).
+//! its agent is replaced by a task with an empty volume (`LaunchedOnReservation` in Task.scala), which the role
+//! `volume-gate` keeps from starting. If Marathon does not know a volume's task, it destroys the volume
+//! (OfferMatcherReconciler.scala).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -126,7 +127,7 @@ pub fn of_absent(host: &ClusterHost, known: [Option<&Owners>; 2], is_accepted: b
         (true, true) => "any application with a volume there".to_owned(),
     };
     let seen = format!(
-        "the host is powered off, so the tasks of {} would restart on empty volumes",
+        "the host is powered off, so the tasks of {} would lose their volumes",
         shortened(whose, 2000)
     );
     let remedy = "Power the host on. If you restore without it, only volumes that are older than the backup are \
@@ -140,7 +141,7 @@ pub fn of_unlisted(cluster: &Cluster, owners: &Owners) -> Option<Finding> {
     let unlisted = owners.iter().filter(|(host, _)| cluster.host(host).is_none());
     let places = few(unlisted.map(|(host, apps)| format!("{host} ({})", few(apps))));
     let seen = format!("persistent volumes remain on hosts outside the inventory: {places}");
-    let remedy = "Once such an agent is gone, its tasks restart on empty volumes. `apps recover` copies the data only from \
+    let remedy = "Once such an agent is gone, its tasks wait for their data. `apps recover` copies it only from \
          a host in the inventory, which may have `roles = []`: docs/volumes.md#a-lost-volume.";
     (!places.is_empty())
         .then(|| Finding::new(CHECK, None, Level::Warned, shortened(seen, 2000)).with_remedy(remedy))
@@ -270,7 +271,7 @@ impl Threat {
         let whose = shortened(whose, 2000);
         let (seen, remedy) = match self {
             Self::Undrained => (
-                format!("without a drain, the tasks of {whose} may restart on empty volumes"),
+                format!("without a drain, the tasks of {whose} may lose their volumes"),
                 "Allow the agent to be drained, or scale these applications to 0 until the agent is back.",
             ),
             Self::Left => (
@@ -288,7 +289,7 @@ impl Threat {
         let finding = loss(host, seen, remedy, is_accepted);
         Some(match self {
             Self::Left if is_accepted => finding.with_remedy(
-                "Their tasks restart on empty volumes. After removing an agent, `apps recover` copies the data: \
+                "Their tasks wait for their data. After removing an agent, `apps recover` copies it: \
                  docs/volumes.md#retire-a-host.",
             ),
             _ => finding,

@@ -56,7 +56,7 @@ pub enum BuildEvent {
         package: PackageName,
         /// The resulting RPMs.
         rpms: Vec<Nevra>,
-        /// The counts of rpmlint's findings; none if rpmlint is not installed.
+        /// The counts of rpmlint's findings; none if rpmlint did not run.
         lint: Option<Lint>,
         /// The duration.
         #[schemars(with = "u64")]

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 
 use super::job::ENVIRONMENT;
-use super::key::to_current_inputs;
 use repository::PackageBuild;
 
 /// An input that differs between two builds.
@@ -22,9 +21,8 @@ pub struct Difference {
 /// Returns the cache key inputs that differ between two builds of a package, sorted by name. If the packages installed
 /// in the build environment differ, each changed package is listed separately.
 pub(super) fn differences(old: &PackageBuild, new: &PackageBuild) -> Vec<Difference> {
-    let (before, after) = (to_current_inputs(&old.inputs), to_current_inputs(&new.inputs));
     let mut found: Vec<_> =
-        compare("", &before, &after).filter(|difference| difference.input != ENVIRONMENT).collect();
+        compare("", &old.inputs, &new.inputs).filter(|difference| difference.input != ENVIRONMENT).collect();
     if old.inputs.get(ENVIRONMENT) != new.inputs.get(ENVIRONMENT) {
         found.extend(compare("installed ", &old.environment, &new.environment));
     }

@@ -17,7 +17,7 @@ pub(super) struct FinishedBuild {
     /// The paths of the binary RPMs.
     pub(super) rpms: Vec<Utf8PathBuf>,
     pub(super) source_rpm: Option<Utf8PathBuf>,
-    /// rpmlint's report; `None` if rpmlint is not installed.
+    /// rpmlint's report; `None` if rpmlint did not run.
     pub(super) lint: Option<String>,
     /// The packages that were installed in the build environment. Only the mock back end sets this, because its list is
     /// not known until the build has finished.

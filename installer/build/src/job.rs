@@ -52,8 +52,6 @@ pub(super) struct BuildHost<'a> {
     pub(super) installed: Option<&'a Installed>,
     /// The back end that runs the builds.
     pub(super) builder: &'a Builder,
-    /// Returns whether the output directory has a build of a package with this cache key.
-    pub(super) is_built: &'a dyn Fn(&PackageName, Digest) -> bool,
 }
 
 /// Returns a build job for each of `packages`, with its rendered spec and its cache key. `packages` must be in
@@ -90,12 +88,6 @@ pub(super) fn prepare(
             key: Digest::of(""),
         };
         job.inputs = inputs(&job, distro, release.source_date_epoch, build_host.builder.input(distro));
-        // Version 0.2.0 of this tool computed cache keys differently. If the package was already built under such a
-        // legacy key, keep that key. The key is an input of dependent packages, so changing it would rebuild them too.
-        let former = key::to_legacy_inputs(&job.inputs, build_host.builder.image());
-        if (build_host.is_built)(name, key::of(name, &former)) {
-            job.inputs = former;
-        }
         job.key = key::of(name, &job.inputs);
         jobs.push(job);
     }

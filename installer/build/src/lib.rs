@@ -46,7 +46,6 @@ mod start;
 mod supply;
 mod tools;
 mod verify;
-mod versions;
 mod watch;
 
 pub use backend::Backend;
@@ -55,7 +54,7 @@ pub use distro::{BuildRequire, Container, Distro, HostVersions, PackageManager, 
 pub use error::{BuildError, FailedPackage};
 pub use event::{BuildEvent, Reason, Summary};
 pub use explain::Difference;
-pub use release::{FormerVersion, Recipe, Release, Variant};
+pub use release::{Recipe, Release, Variant};
 pub use spec::{RenderedSpec, render};
 pub use verify::verify;
 pub use watch::{Progress, Step};
@@ -67,7 +66,6 @@ use camino::Utf8Path;
 
 use data::Data;
 use job::BuildHost;
-use model::{Digest, PackageName};
 use publish::OutputDirectory;
 use repository::PackageSet;
 use run::{Run, RunContext};
@@ -140,11 +138,7 @@ pub fn build(request: &Request<'_>, observe: &(dyn Fn(BuildEvent) + Sync)) -> Re
         old.as_ref().is_some_and(|set| set.manifest.builds.contains_key(name))
     });
     let (builder, installed) = start::builder(request, &release, &distro, &selected, observe)?;
-    let is_built = |package: &PackageName, key: Digest| {
-        let published = old.as_ref().and_then(|set| set.manifest.builds.get(package));
-        published.is_some_and(|build| build.key == key) || place.finished(package, &key).is_dir()
-    };
-    let build_host = BuildHost { installed: installed.as_ref(), builder: &builder, is_built: &is_built };
+    let build_host = BuildHost { installed: installed.as_ref(), builder: &builder };
     let Supply { ready, missing } = supply::obtain(request, &release, &selected, observe)?;
     let jobs = job::prepare(request, &release, &distro, ready, &build_host)?;
     let run = Run::new(
@@ -202,7 +196,7 @@ fn load(
     request: &Request<'_>,
     observe: &(dyn Fn(BuildEvent) + Sync),
 ) -> Result<(Release, Distro), BuildError> {
-    let mut release = Release::load(request.data, request.release)?;
+    let release = Release::load(request.data, request.release)?;
     let distro = match request.distro {
         Some(name) => Distro::load(request.data, name)?,
         None => Distro::recognise(request.data, &os_release()?)?,
@@ -213,12 +207,9 @@ fn load(
         distro
     };
     let (named, options) = (request.named(), request.sources);
-    let notes = release.choose_versions(named, options, request.out)?;
     let release = release.on(&distro);
     release.check_overrides(options)?;
-    for message in
-        [notes, release.replaced_files(named, options), release.unpinned_files(named, options)].concat()
-    {
+    for message in [release.replaced_files(named, options), release.unpinned_files(named, options)].concat() {
         observe(BuildEvent::Note { message });
     }
     Ok((release, distro))

@@ -2,20 +2,26 @@
 
 use camino::{Utf8Path, Utf8PathBuf};
 
-use super::BuildError;
+use super::{BuildError, BuildEvent};
 use data::Data;
 use local::program;
+use model::diagnostic::commas;
 use repository::Lint;
 
 /// The path of the rpmlint configuration, which lists the disabled checks with reasons. The same file can be used to
 /// run rpmlint by hand.
 const CONFIG: &str = "specs/rpmlint.toml";
 
-/// Runs rpmlint on `rpms` and returns its report, which is deterministic. Returns `None` if rpmlint is not installed.
+/// Runs rpmlint on `rpms` and returns its report, which is deterministic. Returns `None` if rpmlint is not installed,
+/// or with a note if it did not finish.
 ///
 /// # Errors
 /// rpmlint does not start.
-pub(super) fn lint(data: &Data, rpms: &[Utf8PathBuf]) -> Result<Option<String>, BuildError> {
+pub(super) fn lint(
+    data: &Data,
+    rpms: &[Utf8PathBuf],
+    observe: &(dyn Fn(BuildEvent) + Sync),
+) -> Result<Option<String>, BuildError> {
     if !super::tools::on_path("rpmlint") {
         return Ok(None);
     }
@@ -28,9 +34,16 @@ pub(super) fn lint(data: &Data, rpms: &[Utf8PathBuf]) -> Result<Option<String>, 
         .map_err(|source| BuildError::io(format!("writing {config}"), source))?;
     let mut command = program::command("rpmlint");
     command.args(["--config", config.as_str()]).args(rpms).env("HOME", home.path());
-    // Ignore the exit status. It only indicates that there are errors, and those are counted from the report.
     let output = command.output().map_err(|source| BuildError::io("starting rpmlint", source))?;
-    Ok(Some(tidy(&String::from_utf8_lossy(&output.stdout))))
+    let text = String::from_utf8_lossy(&output.stdout);
+    // The exit status is the same for findings and for failures. Only a complete run prints its totals.
+    if text.contains(" specfiles checked; ") {
+        return Ok(Some(tidy(&text)));
+    }
+    let files = commas(rpms.iter().filter_map(|rpm| rpm.file_name()));
+    let message = format!("rpmlint did not check {files} ({}); version 2 or later is needed", output.status);
+    observe(BuildEvent::Note { message });
+    Ok(None)
 }
 
 /// Returns the findings in rpmlint's output, sorted, without the lines about timing and configuration.

@@ -30,9 +30,6 @@ pub struct Release {
     pub compatibility: Compatibility,
     /// The packages, by the name of their spec template.
     pub packages: BTreeMap<PackageName, Recipe>,
-    /// Notes about deprecated names in use, each with its replacement.
-    #[serde(skip)]
-    pub notes: Diagnostics,
 }
 
 /// The input of one spec template: version, sources and requirements.
@@ -48,9 +45,6 @@ pub struct Recipe {
     /// A suffix for RPM's `Release` that distinguishes builds: `site` gives `1.site.el8`. Spec templates read it as
     /// `package.tag`.
     pub tag: Option<String>,
-    /// A deprecated alias for `tag = "standin"`.
-    #[serde(default)]
-    stand_in: bool,
     /// Features that this package has beyond the standard build of its version, such as `tls`. A role that needs such a
     /// feature checks that it is listed here. docs/building.md lists the features that the built-in roles use.
     #[serde(default)]
@@ -71,23 +65,9 @@ pub struct Recipe {
     /// Overrides for individual distributions, keyed by profile name.
     #[serde(default)]
     pub on: BTreeMap<String, Variant>,
-    /// The version of this package that the release used previously. Installations that have already recorded that
-    /// version in their lock file, or built it, keep using it.
-    pub former: Option<FormerVersion>,
     /// An estimate of the disk space that the build takes, in MiB, for `build --check`.
     #[serde(default = "small_build")]
     pub disk_mib: u32,
-}
-
-/// An earlier package version that new users no longer get. Roles must work with both this version and the current one.
-#[derive(Debug, Clone, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct FormerVersion {
-    /// The component's version.
-    pub version: String,
-    /// The sources of this earlier version. When this version is built, they replace the package's whole `sources`
-    /// table.
-    pub sources: BTreeMap<String, Source>,
 }
 
 /// Overrides of a recipe for one distribution. Omitted keys keep the recipe's values.
@@ -103,7 +83,7 @@ pub struct Variant {
     pub sources: Option<BTreeMap<String, Source>>,
 }
 
-/// The `tag` that marks a package as a stub of the real software. The deprecated `stand_in = true` implies this tag.
+/// The `tag` that marks a package as a stub of the real software.
 pub(super) const STAND_IN: &str = "standin";
 
 fn small_build() -> u32 {
@@ -130,22 +110,6 @@ impl Release {
         })
     }
 
-    /// Translates the deprecated `stand_in` key to `tag`. Adds a deprecation note for each use of `stand_in` in the
-    /// release file and in spec templates.
-    fn migrate_deprecated_names(&mut self, data: &Data, file: &Document) {
-        for (name, recipe) in self.packages.iter_mut().filter(|(_, recipe)| recipe.stand_in) {
-            recipe.tag.get_or_insert_with(|| STAND_IN.to_owned());
-            let note = format!("`stand_in = true` is a deprecated alias for `tag = \"{STAND_IN}\"`");
-            self.notes.push(Diagnostic::new(file.place(&["packages", name.as_str(), "stand_in"]), note));
-        }
-        let templates = data.below("specs").filter(|path| path.extension() == Some("tera"));
-        for template in templates.filter_map(|path| data.text(path).ok()) {
-            let Some((at, name)) = template.text().match_indices("package.stand_in").next() else { continue };
-            let note = format!("`{name}` is a deprecated alias for `package.tag == \"{STAND_IN}\"`");
-            self.notes.push(Diagnostic::new(&template.place(at..at + name.len()), note));
-        }
-    }
-
     /// Raises the version of this tool's own RPM to the version of the running binary. This has an effect only if the
     /// operator's release file specifies an older version.
     fn use_running_version(&mut self) {
@@ -161,7 +125,6 @@ impl Release {
 
     fn read(data: &Data, name: &str) -> Result<Self, BuildError> {
         let (mut release, mut document) = definition::read::<Self>(data, "releases", "release", name)?;
-        release.migrate_deprecated_names(data, &document);
         release.use_running_version();
         let mut diagnostics = release.diagnostics(&document);
         diagnostics.extend(compatibility::check(data, &document)?);
@@ -260,17 +223,15 @@ impl Recipe {
     /// text.
     fn check(&self, mut wrong: impl FnMut(&[&str], String, &str)) {
         let tag = self.tag.iter().map(|tag| ("tag", tag));
-        let former = self.former.iter().map(|former| ("former version", &former.version));
         let own = [("version", &self.version), ("revision", &self.revision)];
-        for (key, text) in own.into_iter().chain(tag).chain(former) {
+        for (key, text) in own.into_iter().chain(tag) {
             let valid = |c: char| c.is_ascii_alphanumeric() || "._+~^".contains(c);
             if text.is_empty() || !text.chars().all(valid) {
                 let message = format!("{text:?} is not a valid RPM {key}");
-                wrong(&key.split(' ').collect::<Vec<_>>(), message, "use letters, digits and `._+~^`");
+                wrong(&[key], message, "use letters, digits and `._+~^`");
             }
         }
         let variants = self.on.values().filter_map(|variant| variant.sources.as_ref());
-        let variants = variants.chain(self.former.iter().map(|former| &former.sources));
         for name in std::iter::once(&self.sources).chain(variants).flat_map(BTreeMap::keys) {
             if !is_file_name(name) {
                 let message = format!("{name:?} is not a valid source name");
@@ -283,9 +244,6 @@ impl Recipe {
         }
         for (name, source) in &self.sources {
             source.check(|key, message, help| wrong(&["sources", name, key], message, help));
-        }
-        for (name, source) in self.former.iter().flat_map(|former| &former.sources) {
-            source.check(|key, message, help| wrong(&["former", "sources", name, key], message, help));
         }
         for (distro, variant) in &self.on {
             for (name, source) in variant.sources.iter().flatten() {

@@ -118,6 +118,13 @@ impl<'a> Run<'a> {
     pub(super) fn build(&self, observe: &(dyn Fn(BuildEvent) + Sync)) -> Result<(), BuildError> {
         let request = self.setting.request;
         let fresh = self.todo.values().map(|due| due.job).filter(|job| self.finished(job).is_none());
+        // What a failed build has left must not count against the free space.
+        for topdir in
+            fresh.clone().map(|job| self.setting.place.topdir(&job.package)).filter(|it| it.exists())
+        {
+            self.setting.builder.clean(&topdir);
+            finished_build::remove(&topdir)?;
+        }
         space::check(self.setting.place.directory_above(), fresh)?;
         let compiling = self.todo.values().filter(|due| due.job.compiles).count();
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
@@ -185,10 +192,6 @@ impl<'a> Run<'a> {
         if self.finished(job).is_none() {
             let needed: Vec<_> = job.needs.iter().flat_map(|(need, _)| self.rpms(need)).collect();
             let topdir = place.topdir(&job.package);
-            if topdir.exists() {
-                builder.clean(&topdir);
-                finished_build::remove(&topdir)?;
-            }
             let ccache = tools::ccache(&request.sources.store).filter(|_| job.compiles);
             let site = Site {
                 topdir: &topdir,
@@ -203,7 +206,7 @@ impl<'a> Run<'a> {
             let built = rpmbuild::build(job, distro, &site, |progress| {
                 observe(BuildEvent::PackageProgress { package: job.package.clone(), progress });
             })?;
-            let report = lint::lint(request.data, &built.rpms)?;
+            let report = lint::lint(request.data, &built.rpms, observe)?;
             let environment = finished_build::environment_of(&topdir);
             finished_build::save(
                 &self.finished_directory(job),

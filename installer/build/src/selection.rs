@@ -206,11 +206,10 @@ mod tests {
             let mut options = Options {
                 store: store.clone(),
                 overrides: [(name.to_owned(), store.join(name))].into(),
-                versions: BTreeMap::new(),
                 mirrors: Vec::new(),
                 offline: true,
                 lock: crate::sources::Lock::default(),
-                lock_file: store.join("sources.lock"),
+                lock_files: String::new(),
                 repeated: String::new(),
             };
             let wanted = release.sources(&[name.to_owned()]).unwrap();
@@ -242,11 +241,10 @@ mod tests {
         let mut options = Options {
             store: store.clone(),
             overrides: BTreeMap::new(),
-            versions: BTreeMap::new(),
             mirrors: vec![crate::sources::Mirror::Directory(store.clone())],
             offline: true,
             lock: crate::sources::Lock::default(),
-            lock_file: store.join("sources.lock"),
+            lock_files: String::new(),
             repeated: String::new(),
         };
         let left = |named: &[&str], options: &Options| {

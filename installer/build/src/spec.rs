@@ -52,8 +52,6 @@ struct PackageContext<'a> {
     release: String,
     /// The tag; empty without one.
     tag: &'a str,
-    /// A deprecated alias for `tag == "standin"`.
-    stand_in: bool,
     /// The optional build requirements (the package's `prefers` list) that the distribution provides.
     prefers: &'a BTreeSet<String>,
     /// The file names of the downloaded sources, in order.
@@ -126,7 +124,6 @@ pub fn render(
             epoch: distro.epoch(package).unwrap_or_default(),
             release: format!("{}{suffix}", recipe.revision),
             tag: recipe.tag.as_deref().unwrap_or_default(),
-            stand_in: is_stub,
             prefers: &recipe.prefers,
             sources,
             patches: patches.iter().map(|patch| &*patch.name).collect(),
@@ -424,7 +421,7 @@ mod tests {
             |path: &&camino::Utf8Path| path.extension() == Some("tera") && !path.starts_with("specs/lab");
         for path in data.below("specs").filter(is_real) {
             let source = data.text(path).unwrap();
-            for word in ["package.tag", "stand_in", "stand-in", "stub"] {
+            for word in ["package.tag", "stand-in", "stub"] {
                 assert!(!source.text().contains(word), "{path} contains `{word}`");
             }
         }

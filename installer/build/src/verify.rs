@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use camino::{Utf8Path, Utf8PathBuf};
 
 use super::explain::differences;
-use super::{BuildError, BuildEvent, Release, Request, Summary, build};
+use super::{BuildError, BuildEvent, Request, Summary, build};
 use local::program;
 use model::diagnostic::{Explain as _, Explanation};
 use repository::{PackageBuild, PackageSet};
@@ -27,15 +27,7 @@ pub fn verify(
         BuildError::DirectoryName { directory: path.to_string_lossy().into_owned().into() }
     })?;
     let packages: Vec<String> = old.manifest.builds.keys().map(ToString::to_string).collect();
-    let release = Release::load(request.data, &old.manifest.release)?;
-    let mut sources = request.sources.clone();
-    for (package, build) in &old.manifest.builds {
-        if release.versions_of(package.as_str()).contains(&build.version.as_str()) {
-            sources.versions.insert(package.to_string(), build.version.clone());
-        }
-    }
     let again = Request {
-        sources: &sources,
         release: &old.manifest.release,
         distro: Some(&old.manifest.distro),
         packages: &packages,

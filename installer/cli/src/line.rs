@@ -13,7 +13,7 @@ use apps::Stream;
 use apps::api::Task;
 use apps::commands::AppOutcome;
 use apps::health::Condition;
-use deploy::event::{Outcome, Totals};
+use deploy::event::Totals;
 use deploy::mission::EarlierRun;
 use planner::archive::Manifest;
 use policy::{Reach, Reason, Verdict};
@@ -201,12 +201,6 @@ pub enum Answer<'a> {
         systemd: Option<&'a str>,
         /// The failed units of the host.
         failed_units: &'a [String],
-        /// An older form of the `changed` field: `changed` or `unchanged`.
-        outcome: Outcome,
-        /// An older form of the `changed` field: 1 or 0.
-        changes: usize,
-        /// Always null, because a failure is reported on a separate line.
-        error: Option<&'a str>,
     },
     /// `lab image`: the base image of local hosts.
     Image {
@@ -300,7 +294,7 @@ pub struct Summary {
     /// `build`: packages by result.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub packages: Option<PackageTotals>,
-    /// `build`: the numbers of rpmlint's findings.
+    /// `build`: the numbers of rpmlint's findings, if packages were built and it checked them all.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lint: Option<LintTotals>,
     /// `build`: the repository directory.

@@ -89,7 +89,7 @@ pub(crate) fn parse_network(text: &str) -> Result<Ipv4Net, InvalidValue> {
     let network = address.or_else(|_| text.parse::<Ipv4Net>()).map_err(|_| {
         InvalidValue::new(
             format!("`{text}` is not a valid IPv4 network"),
-            "write a network such as \"10.0.0.0/8\", or a single address",
+            "write a single address, or a network such as \"10.1.2.0/28\"",
         )
     })?;
     if network.trunc() != network {

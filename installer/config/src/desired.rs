@@ -47,6 +47,8 @@ pub struct DesiredHost {
     /// must be stopped in the right order. The second stage follows once the host's receipt has been read. That stage
     /// adds all other removed units, and gives each unit its cleanup script.
     pub left: Vec<ManagedUnit>,
+    /// Settings that a rollback leaves as they are, so that the receipt keeps their values.
+    pub kept_settings: Vec<SettingName>,
     /// The cluster's Calico network policy. It is set only on the one host that applies the policy for the whole
     /// cluster.
     pub policy: Option<Arc<DesiredPolicy>>,

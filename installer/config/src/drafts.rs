@@ -30,6 +30,10 @@ pub struct Drafts {
     /// The paths of the secrets file and of the CA key, each only if this run generates it from scratch, as for a new
     /// cluster.
     pub begun: Vec<Utf8PathBuf>,
+    /// Whether this is a CI job, whose checkout is usually deleted afterwards. The code that starts a run sets it.
+    pub is_in_ci: bool,
+    /// The directories that hold secrets or keys, each with the `.gitignore` pattern for them.
+    pub(crate) private: Vec<(Utf8PathBuf, String)>,
     /// The lines to show in the plan, one for each generated secret or CA.
     pub lines: Vec<String>,
 }
@@ -88,12 +92,20 @@ impl Draft {
 }
 
 impl Drafts {
-    /// Writes the files, each atomically and with mode 0600.
+    /// Writes the files, each atomically and with mode 0600, after the rules that keep them out of git.
     ///
     /// # Errors
     /// A file cannot be written, or has changed since it was read. A changed file is not overwritten, because two
     /// concurrent runs would then use different secrets.
     pub fn save(&self) -> Result<(), SaveError> {
+        let written = || self.files.iter().flat_map(|(_, files)| files);
+        for (directory, pattern) in &self.private {
+            let ignored = create(directory).and_then(|()| local::ignore_in_git(directory, pattern));
+            // A directory that gets no file may be read-only.
+            if written().any(|file| file.path.parent() == Some(directory)) {
+                ignored?;
+            }
+        }
         self.files.iter().try_for_each(|(lock, files)| save(lock, files))?;
         self.optional.iter().for_each(|(lock, files)| drop(save(lock, files)));
         Ok(())
@@ -111,15 +123,17 @@ impl Drafts {
     }
 }
 
+fn create(directory: &Utf8Path) -> io::Result<()> {
+    std::fs::DirBuilder::new().recursive(true).mode(0o700).create(directory)
+}
+
 fn save(lock: &Utf8PathBuf, files: &[Draft]) -> Result<(), SaveError> {
     if files.is_empty() {
         return Ok(());
     }
     let paths = [lock].into_iter().chain(files.iter().map(|file| &file.path));
     let directories: BTreeSet<&Utf8Path> = paths.filter_map(|path| path.parent()).collect();
-    for directory in directories.into_iter().filter(|directory| !directory.as_str().is_empty()) {
-        std::fs::DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
-    }
+    directories.into_iter().try_for_each(create)?;
     let _held = Lock::wait(lock)?;
     if let Some(file) = files.iter().find(|file| Draft::over(&file.path, None).before != file.before) {
         return Err(SaveError::Changed(file.path.clone()));

@@ -21,9 +21,9 @@ use crate::inventory::{Inventory, others_with_secrets};
 use crate::owners::{self, Kept, Shared};
 use crate::placeholder;
 use crate::resolve::Cluster;
-use crate::roles::VarKind;
+use crate::roles::{VarKind, Variable};
 use crate::tls::Access;
-use model::diagnostic::{Diagnostic, Explain, Explanation, Place, Source, list};
+use model::diagnostic::{Diagnostic, Explain, Explanation, Place, list};
 use model::{LaterFormat, VarName};
 
 /// An error while loading secrets. No message contains a secret.
@@ -111,9 +111,8 @@ fn load_with(
         );
         return Ok(());
     }
-    let source = Source::decode(path.as_str(), &bytes)
-        .map_err(|_| wrong(vec!["the file is not valid UTF-8: save it as UTF-8".to_owned()]))?;
-    let text = source.text();
+    let text = model::text::decode(path, &bytes).map_err(|error| wrong(vec![error.to_string()]))?;
+    let text = text.as_str();
     let lines = file::parse(path, text)?;
     let is_written = |line: &&Line| matches!(line.given, Given::Text(_));
     // Accept a secrets file that other users can read if all its entries only refer to environment variables. Such a
@@ -131,7 +130,9 @@ fn load_with(
     let placeholders =
         cluster.secrets.iter().filter(|(_, secret)| placeholder::is_in_secret(secret.expose_secret()));
     cluster.placeholders = placeholders.map(|(name, _)| name.clone()).collect();
-    cluster.notes.extend(unusable_over_http(cluster, place));
+    // Offline, a secret from the environment is a placeholder, which has a colon.
+    let is_known = access != Access::Offline || lines.iter().all(|line| is_written(&line));
+    cluster.notes.extend(unusable_over_http(cluster, place).filter(|_| is_known));
     let variables: Vec<&str> = lines.iter().filter_map(Line::variable).collect();
     if access == Access::Offline && !variables.is_empty() {
         let note = Diagnostic::new(
@@ -162,7 +163,23 @@ fn load_with(
         text if is_named => text.lines().flat_map(|line| [line, "\n"]).collect(),
         text => owners::marked(text, &named, &cluster.name),
     };
+    let has_values = lines.iter().any(|line| is_written(&line));
+    // Such a file may be in git, where no ignore rule would keep a generated secret from being committed.
+    if !has_values && !lines.is_empty() {
+        let help = |name: &VarName| {
+            format!(
+                "`{name}` is missing, and is not generated into a file that only refers to the environment: \
+                 add the line `{name} = {{ env = \"{}\" }}`",
+                name.as_str().to_uppercase()
+            )
+        };
+        let missing: Vec<String> = missing(cluster).iter().map(|(name, _)| help(name)).collect();
+        return if missing.is_empty() { Ok(()) } else { Err(wrong(missing)) };
+    }
     let generated = generate(path, cluster)?;
+    if has_values || !generated.is_empty() {
+        cluster.drafts.private.extend(git_rule(path));
+    }
     // Insert the generated lines before the first table header, such as `[marathon_secret]`. Lines after a header would
     // belong to that table.
     let end = if marked.starts_with('[') { 0 } else { marked.find("\n[").map_or(marked.len(), |at| at + 1) };
@@ -214,18 +231,32 @@ fn refusal(path: &Utf8Path, error: Exposed) -> SecretsError {
     }
 }
 
+/// The directory of the secrets file, and the `.gitignore` pattern for the file. Of a link, git stores only the path.
+fn git_rule(path: &Utf8Path) -> Option<(Utf8PathBuf, String)> {
+    let target = path.canonicalize_utf8().ok().filter(|_| path.is_symlink());
+    let file = target.as_deref().unwrap_or(path);
+    Some((file.parent()?.to_owned(), local::git_pattern(file.file_name()?)))
+}
+
+/// The names and descriptions of the secrets that the cluster's roles need and that have no value.
+fn missing(cluster: &Cluster) -> Vec<(VarName, String)> {
+    let is_missing = |(name, variable): &(&VarName, &Variable)| {
+        variable.kind == VarKind::Secret
+            && !cluster.secrets.contains_key(*name)
+            && cluster.has(variable.role.as_str())
+    };
+    let missing = cluster.roles.variables().filter(is_missing);
+    missing.map(|(name, variable)| (name.clone(), variable.description.clone())).collect()
+}
+
 /// Generates the missing secrets of the cluster's roles, and returns the lines to add to the file.
 fn generate(path: &Utf8Path, cluster: &mut Cluster) -> Result<String, SecretsError> {
-    let roles = cluster.roles.clone();
     let mut lines = String::new();
-    for (name, variable) in roles.variables().filter(|(_, variable)| variable.kind == VarKind::Secret) {
-        if cluster.secrets.contains_key(name) || !cluster.has(variable.role.as_str()) {
-            continue;
-        }
+    for (name, description) in missing(cluster) {
         let mut bytes = [0; 32];
         openssl::rand::rand_bytes(&mut bytes)?;
         let secret = BASE64_URL_SAFE_NO_PAD.encode(bytes);
-        lines.push_str(&format!("\n# {}\n{name} = \"{secret}\"\n", variable.description));
+        lines.push_str(&format!("\n# {description}\n{name} = \"{secret}\"\n"));
         cluster.secrets.insert(name.clone(), secret.into());
         cluster.drafts.lines.push(format!("generate the secret {name} (missing from {path})"));
     }

@@ -5,40 +5,12 @@ use std::borrow::Cow;
 use camino::{Utf8Path, Utf8PathBuf};
 
 use super::{Data, File};
-use model::Digest;
 use model::diagnostic::{Diagnostic, Diagnostics, Source};
 
 /// The maximum number of errors to show that an operator's copy of a built-in file causes in other files.
 const SHOWN: usize = 3;
 
-/// The role and template files that each release of this tool shipped. Each line has a path and the first 16 digits of
-/// the file's SHA-256.
-const RELEASED: &str = include_str!("released.txt");
-
 impl Data {
-    /// Returns a note for each outdated copy that the operator has of a built-in file. A copy is outdated if it matches
-    /// the file from an earlier release of this tool, but not the current built-in file. Combined with the newer
-    /// built-in files, such a copy can pass validation and still fail on the hosts.
-    pub fn outdated_copies(&self) -> Vec<Diagnostic> {
-        let is_released = |path: &Utf8PathBuf, file: &File| {
-            let line = format!("{path} {}", Digest::of(&file.bytes));
-            RELEASED.lines().any(|released| line.starts_with(released))
-        };
-        let outdated = self
-            .own()
-            .into_iter()
-            .filter(|(path, file, original)| original.is_some() && is_released(path, file));
-        let note = |(path, file, _): (&Utf8PathBuf, &File, Option<File>)| {
-            let message = format!(
-                "this file is an unmodified copy of the built-in {path} from an earlier version of the \
-                 tool, and may not work with this version"
-            );
-            Diagnostic::new(&Source::new(&file.name, "").place(0..0), message)
-                .help("delete it to use the built-in file")
-        };
-        outdated.map(note).collect()
-    }
-
     /// The operator's own files: those that are not embedded in the program, or that differ from the embedded version.
     /// Each is returned with the embedded file that it replaces, if any.
     pub(super) fn own(&self) -> Vec<(&Utf8PathBuf, &File, Option<File>)> {
@@ -121,7 +93,7 @@ fn incompatible_copy(path: &Utf8PathBuf, copy: &File, caused: Vec<Diagnostic>) -
         let help = only.help.take().map_or_else(|| help.clone(), |own| format!("{own}\nor {help}"));
         return only.clone().help(help);
     }
-    let start = Source::new(&copy.name, model::text::decode(&copy.bytes)).place(0..0);
+    let start = Source::decode(&copy.name, &copy.bytes).map_or_else(|it| it.place, |it| it.place(0..0));
     let message = format!("this copy of the built-in {path} is incompatible with this version of the tool");
     let shown = inside.into_iter().chain(elsewhere.into_iter().take(SHOWN));
     shown.fold(Diagnostic::new(&start, message).help(help), |all, one| {

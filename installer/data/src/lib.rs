@@ -16,7 +16,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 use include_dir::{Dir, include_dir};
 
 use model::Digest;
-use model::diagnostic::{Explain, Explanation, Source};
+use model::diagnostic::{Diagnostic, Explain, Explanation, Source};
 
 static ROLES: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../roles");
 static TEMPLATES: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../templates");
@@ -50,8 +50,8 @@ pub enum DataError {
     /// The data file does not exist.
     #[error("the data file {0} does not exist")]
     Missing(Utf8PathBuf),
-    #[error("{0} is not UTF-8 text")]
-    NotText(String),
+    #[error("{}: {}", .0.place, .0.message)]
+    NotText(Diagnostic),
     #[error("cannot read the data files in {directory}")]
     Unreadable { directory: Utf8PathBuf, source: io::Error },
 }
@@ -196,7 +196,7 @@ impl Data {
     /// The file does not exist or is not UTF-8.
     pub fn text(&self, path: impl AsRef<Utf8Path>) -> Result<Source, DataError> {
         let file = self.file(path.as_ref())?;
-        Source::decode(&file.name, &file.bytes).map_err(|_| DataError::NotText(file.name.clone()))
+        Source::decode(&file.name, &file.bytes).map_err(DataError::NotText)
     }
 
     fn file(&self, path: &Utf8Path) -> Result<&File, DataError> {

@@ -226,17 +226,12 @@ pub struct HostReport {
     /// `status` only: the host's services, in start order.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub services: Option<Vec<Service>>,
-    /// `status` only: the same number as `changes`, under that key's earlier name. Null if the number of pending
-    /// changes is unknown.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Option<usize>")]
-    pub drift: Option<Json>,
 }
 
 impl HostReport {
     pub fn new(name: HostName, outcome: Outcome, changes: usize, error: Option<&Explanation>) -> Self {
         let (error, help) = (error.map(Explanation::to_string), error.and_then(Explanation::all_help));
-        Self { name, outcome, changes, error, help, services: None, drift: None }
+        Self { name, outcome, changes, error, help, services: None }
     }
 }
 

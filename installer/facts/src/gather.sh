@@ -85,7 +85,7 @@ unfinished() {
 }
 
 # block_of FILE: prints the tool's block without its markers.
-block_of() { sed -n '/^# BEGIN calico-mesos-install$/,/^# END calico-mesos-install$/{/^# \(BEGIN\|END\) calico-mesos-install$/!p}' "$1"; }
+block_of() { block_lines "$1" "$1"; }
 
 [ "$extent" != all ] || machine
 set -f
@@ -234,6 +234,6 @@ if [ -n "$all_unit" ] && command -v systemctl >/dev/null; then
 fi
 
 flush
-# docs/writing-a-role.md describes these variables for role scripts.
+# docs/contributing/roles.md describes these variables for role scripts.
 [ "$questions" = 0 ] || nonce=$nonce UNITS=$units PENDING_UNITS=$pending INSTALLED_ROLES=$roles LAST_RUN=$last_run bash -c "$ask" bash "$questions"
 end

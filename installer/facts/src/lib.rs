@@ -30,6 +30,7 @@ pub mod history;
 mod images;
 mod json;
 mod keys;
+mod logged_apps;
 mod logs;
 pub mod mirror;
 mod mounts;

@@ -7,6 +7,7 @@ use std::time::Duration;
 use camino::{Utf8Path, Utf8PathBuf};
 use transport::Command;
 
+use super::redact::without_apps;
 use super::{Facts, Nonce, ParseFactsError, records};
 use config::desired::DesiredHost;
 use config::shell::joined;
@@ -127,6 +128,9 @@ impl LogsQuery {
                 text.drain(..text.find('\n').map_or(text.len(), |end| end + 1));
                 logs.gaps.push(format!("the beginning of {name} was cut off by the size limit"));
             }
+            if record.kind != "config" {
+                text = without_apps(&text);
+            }
             logs.excerpts.push(Excerpt { name, text });
         }
         Ok(logs)
@@ -177,6 +181,14 @@ mod tests {
         }
         assert!(parse(&format!("journal\tkernel\t99\t{}", "x".repeat(21))).is_err());
         assert!(parse(&["missing\tx"; 1000].join("\n")).is_err());
+    }
+
+    #[test]
+    fn no_log_has_the_command_of_an_application() {
+        for source in ["journal\tkernel", "file\t/var/log/web/a"] {
+            let logs = parse(&format!("{source}\t99\tCommand(hunter2)")).unwrap();
+            assert_eq!(logs.excerpts[0].text, "Command([redacted]");
+        }
     }
 
     #[test]

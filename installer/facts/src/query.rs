@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use config::desired::{BlockText, DesiredHost, HealthCheck, HostFact, Setting, SystemSetting};
-use config::shell::{HOLD, called_once, joined};
+use config::shell::{BLOCK, HOLD, called_once, joined};
 use model::{Digest, HostPath, PackageName, PortRange, UnitName};
 use transport::Command;
 
@@ -31,6 +31,7 @@ static SCRIPT: LazyLock<String> = LazyLock::new(|| {
         MOUNTS,
         UNITS,
         HOLD,
+        BLOCK,
         GATHER,
     ])
 });

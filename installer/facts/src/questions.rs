@@ -342,9 +342,10 @@ pub(super) fn escaped(bytes: &[u8]) -> String {
 
 /// Splits an HTTP response into its status and body. Returns `None` if `text` is not HTTP.
 pub fn http_answer(text: &str) -> Option<(u16, &str)> {
-    let (head, body) = text.split_once("\r\n\r\n").unwrap_or((text, ""));
-    let status = head.strip_prefix("HTTP/")?.split_whitespace().nth(1)?;
-    Some((status.parse().ok()?, body))
+    let mut response = httparse::Response::new(&mut []);
+    // Only the status is needed. The parser has set it when it stops for lack of room for the headers.
+    let _ = response.parse(text.as_bytes());
+    Some((response.code?, text.split_once("\r\n\r\n").map_or("", |(_, body)| body)))
 }
 
 impl Answer {

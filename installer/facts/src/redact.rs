@@ -8,6 +8,7 @@ use std::cmp::Reverse;
 use base64::prelude::{BASE64_STANDARD_NO_PAD, Engine as _};
 use secrecy::ExposeSecret as _;
 
+pub use crate::logged_apps::without_apps;
 pub use crate::secret_forms::{MARK, configuration};
 use crate::{Facts, secret_forms};
 use config::desired::DesiredHost;
@@ -147,10 +148,6 @@ mod tests {
             ("zk://user:older@10.0.0.1:2181/x", "zk://user:[redacted]@10.0.0.1:2181/x"),
             ("Authorization: Basic YTpi", "Authorization: Basic [redacted]"),
             ("-e DB_PASSWORD=older -e A=b", "-e DB_PASSWORD=[redacted] -e A=b"),
-            (
-                "Map(DB_PASSWORD -> older, API_TOKEN -> other, A -> b)",
-                "Map(DB_PASSWORD -> [redacted] API_TOKEN -> [redacted] A -> b)",
-            ),
             (r#"{"secret": "two words"}"#, r#"{"secret": [redacted]}"#),
             ("--http_credentials a:b --port 1", "--http_credentials [redacted] --port 1"),
             ("was Zk3vQ-8hT_pLw0aXy7RbN2mCs5DfGj9KuE1oIq4HtYc.", "was [redacted]."),

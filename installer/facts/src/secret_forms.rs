@@ -23,8 +23,7 @@ pub(crate) const FORMS: [&str; 7] = [
     r"(?m)(^.*[A-Za-z0-9+/=]{16}\n)*(^.*\n)?.*-----END [A-Z ]*PRIVATE KEY[A-Z ]*-----",
     r#"(?<before>://[^\s/:@"]*:)[^\s/"]+(?<after>@)"#,
     r#"(?i)(?<before>authorization"?[:=] *"?(basic|bearer) +|"auth": *")[^\s"]+"#,
-    // Marathon logs an application's environment as `NAME -> value`.
-    r#"(?i)(?<before>(password|passwd|secret|token|(secret|access|api)[_-]?key|http_credentials)(["']? *[:=] *| -> ))("[^"\n]+"|'[^'\n]+'|[^\s"']+)"#,
+    r#"(?i)(?<before>(password|passwd|secret|token|(secret|access|api)[_-]?key|http_credentials)["']? *[:=] *)("[^"\n]+"|'[^'\n]+'|[^\s"']+)"#,
     r"(?<before>--[a-z_-]*(password|http_credentials) +)[^\s-]\S*",
 ];
 

@@ -15,6 +15,9 @@ use model::{Digest, HostName};
 const OWN: &[&str] =
     &["hosts", "id_ed25519", "id_ed25519.pub", "inventory.toml", "known_hosts", "operator.password"];
 
+/// The lines of `.gitignore` for the files with keys and passwords.
+const PRIVATE: &str = "/hosts/\n/id_ed25519\n/operator.password\n";
+
 /// The paths in a lab directory.
 #[derive(Debug, Clone)]
 pub(super) struct Layout(Utf8PathBuf);
@@ -98,8 +101,11 @@ impl Layout {
             fs_err::rename(self.inventory(), &path).map_err(Error::io("keeping the edited inventory"))?;
             kept = Some(path);
         }
+        // Further rules are the user's, or protect secrets that stay.
+        let has_only_own_rules =
+            fs_err::read(self.0.join(".gitignore")).is_ok_and(|it| it == PRIVATE.as_bytes());
         // Delete the state file `lab.json` last, so that an interrupted removal can be completed.
-        for name in OWN.iter().chain(&["lab.json"]) {
+        for name in OWN.iter().chain(has_only_own_rules.then_some(&".gitignore")).chain(&["lab.json"]) {
             let path = self.0.join(name);
             let removed = match path.symlink_metadata() {
                 Ok(found) if found.is_dir() => fs_err::remove_dir_all(&path),
@@ -130,6 +136,10 @@ impl Layout {
         if !(key.exists() && public.exists()) {
             for half in [&key, &public].into_iter().filter(|path| path.exists()) {
                 fs_err::remove_file(half).map_err(Error::io("removing an incomplete key pair"))?;
+            }
+            for private in PRIVATE.lines() {
+                local::ignore_in_git(&self.0, private)
+                    .map_err(Error::io("keeping the lab's keys out of git"))?;
             }
             let mut keygen = program::command("ssh-keygen");
             keygen.args(["-q", "-t", "ed25519", "-N", ""]);

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use camino::{Utf8Component, Utf8Path, Utf8PathBuf};
-use serde::Deserialize;
 
 use model::{ContainerizerName, RoleName};
 
@@ -18,8 +17,8 @@ pub struct Contents {
     pub packages: Utf8PathBuf,
     /// The containerizers of the agents.
     pub containerizers: Vec<ContainerizerName>,
-    /// Additional tables for the inventory. This machine's address is added to `[access] from`, if that key exists.
-    pub tables: toml::Table,
+    /// Whether this is a CI job, which generates secrets and a CA only where the inventory says.
+    pub is_in_ci: bool,
     /// The inventory's `[vars]`, which apply to all hosts. Each value is parsed as a TOML value if possible, and is
     /// otherwise written as a string.
     pub vars: BTreeMap<String, String>,
@@ -27,68 +26,6 @@ pub struct Contents {
     pub masters: Vec<RoleName>,
     /// The inventory roles to assign to each agent host.
     pub agents: Vec<RoleName>,
-}
-
-/// The parts of another inventory that a lab reads.
-#[derive(Deserialize)]
-struct Other {
-    cluster: Cluster,
-    #[serde(default)]
-    vars: toml::Table,
-    #[serde(default)]
-    hosts: Vec<Hosts>,
-    #[serde(flatten)]
-    tables: toml::Table,
-}
-
-#[derive(Deserialize)]
-struct Cluster {
-    containerizers: Option<Vec<ContainerizerName>>,
-}
-
-#[derive(Deserialize)]
-struct Hosts {
-    roles: Vec<RoleName>,
-}
-
-impl Contents {
-    /// Adds those of the roles in `offered` that a host of `inventory` has, so that new hosts are like its own.
-    #[must_use]
-    pub fn with_roles_in_use(mut self, offered: &Self, inventory: &str) -> Self {
-        let hosts = toml::from_str::<Other>(inventory).map(|other| other.hosts).unwrap_or_default();
-        for (own, offered) in [(&mut self.masters, &offered.masters), (&mut self.agents, &offered.agents)] {
-            for role in offered {
-                if !own.contains(role) && hosts.iter().any(|host| host.roles.contains(role)) {
-                    own.push(role.clone());
-                }
-            }
-        }
-        self
-    }
-
-    /// Copies the host-independent settings from another inventory: the containerizers, `[rollout]`, `[access]`, `[tls]`,
-    /// and any additional roles of masters and agents. Variables are copied too, unless `self` already sets them.
-    ///
-    /// # Errors
-    ///
-    /// The text is not an inventory.
-    pub fn with_settings_of(mut self, inventory: &str) -> Result<Self, toml::de::Error> {
-        let other: Other = toml::from_str(inventory)?;
-        self.containerizers = other.cluster.containerizers.unwrap_or(self.containerizers);
-        self.tables = other.tables;
-        self.tables.retain(|name, _| ["rollout", "access", "tls"].contains(&name));
-        for roles in [&mut self.masters, &mut self.agents] {
-            if let Some(hosts) =
-                other.hosts.iter().find(|hosts| !roles.is_empty() && hosts.roles.starts_with(roles))
-            {
-                roles.clone_from(&hosts.roles);
-            }
-        }
-        for (name, value) in other.vars {
-            self.vars.entry(name).or_insert_with(|| value.to_string());
-        }
-        Ok(self)
-    }
 }
 
 /// Renders the lab's inventory. The repository path in `contents` must be relative to the inventory's directory.
@@ -99,11 +36,8 @@ pub(super) fn inventory(record: &Record, contents: &Contents) -> String {
     let containerizers: Vec<String> =
         contents.containerizers.iter().map(|name| quote(name.as_str())).collect();
     let containerizers = containerizers.join(", ");
-    let mut tables = contents.tables.clone();
-    if let Some(from) = tables.get_mut("access").and_then(|access| access.get_mut("from")?.as_array_mut()) {
-        from.push(record.gateway().to_string().into());
-    }
-    let tables = if tables.is_empty() { String::new() } else { format!("\n{tables}") };
+    let gateway = record.gateway();
+    let paths = if contents.is_in_ci { "secrets = \"secrets.toml\"\n\n[tls]\ndir = \"tls\"\n" } else { "" };
     let vars: String = contents.vars.iter().map(|(name, value)| variable(name, value)).collect();
     let vars = if vars.is_empty() { vars } else { format!("\n[vars]\n{vars}") };
     format!(
@@ -121,7 +55,10 @@ repo = {packages}
 user = "root"
 identity_file = "id_ed25519"
 known_hosts = "known_hosts"
-{tables}{vars}{hosts}"#
+
+[access]
+from = ["{gateway}"]
+{paths}{vars}{hosts}"#
     )
 }
 
@@ -168,7 +105,7 @@ pub(crate) mod tests {
             release: "lab".to_owned(),
             packages: packages.into(),
             containerizers: vec!["mesos".parse().unwrap()],
-            tables: toml::Table::new(),
+            is_in_ci: false,
             vars: BTreeMap::new(),
             masters: role("master"),
             agents: role("agent"),
@@ -195,6 +132,9 @@ pub(crate) mod tests {
         identity_file = "id_ed25519"
         known_hosts = "known_hosts"
 
+        [access]
+        from = ["172.24.197.1"]
+
         [[hosts]]
         name = "master-1"
         address = "172.24.197.101"
@@ -208,17 +148,13 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn new_hosts_get_the_roles_of_init_that_the_lab_has() {
+    fn a_lab_in_ci_keeps_its_secrets_in_its_directory() {
         let mut record = Record::new(LabId::of(Utf8Path::new("/x")), "172.24.197.0/24".parse().unwrap());
-        record.grow(1, 1).unwrap();
-        let like_init =
-            contents("dist").with_settings_of(include_str!("../../../inventory.example.toml")).unwrap();
-        let mut like_earlier_init = like_init.clone();
-        like_earlier_init.agents.pop();
-        for lab in [&like_init, &like_earlier_init, &contents("dist")] {
-            let new = contents("dist").with_roles_in_use(&like_init, &inventory(&record, lab));
-            assert_eq!((&new.masters, &new.agents), (&lab.masters, &lab.agents));
-        }
+        record.grow(1, 0).unwrap();
+        let text = inventory(&record, &Contents { is_in_ci: true, ..contents("dist") });
+        let table: toml::Table = text.parse().unwrap();
+        assert_eq!(table["access"]["secrets"].as_str(), Some("secrets.toml"));
+        assert_eq!(table["tls"]["dir"].as_str(), Some("tls"));
     }
 
     #[test]

@@ -7,11 +7,11 @@
 
 mod descriptors;
 mod error;
+mod gitignore;
 mod limited;
 mod lock;
 mod private;
 pub mod program;
-pub mod proxy;
 mod regular;
 mod replace;
 mod scratch;
@@ -20,6 +20,7 @@ mod unfinished;
 
 pub use descriptors::{is_out_of_descriptors, raise_descriptor_limit};
 pub use error::IoError;
+pub use gitignore::{git_pattern, ignore_in_git};
 pub use limited::{read_limited, read_limited_input};
 pub use lock::Lock;
 pub use private::{Exposed, append_private, check_directory, is_own_and_writable, read_private};

@@ -9,7 +9,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use camino::Utf8Path;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
-use crate::proxy;
 use model::diagnostic::Explain;
 
 /// Why a local program failed.
@@ -38,17 +37,14 @@ pub enum ProgramError {
 
 impl Explain for ProgramError {}
 
+const PROXIES: [&str; 4] = ["http_proxy", "https_proxy", "all_proxy", "no_proxy"];
+
 /// Returns a command for the program `name` with a clean environment. Only `PATH` and the proxy settings are inherited.
 pub fn command(name: &str) -> Command {
     let mut command = Command::new(name);
     command.env_clear().env("LC_ALL", "C.UTF-8").env("TZ", "UTC").stdin(Stdio::null());
-    command.envs(std::env::var_os("PATH").map(|path| ("PATH", path)));
-    let proxies = [
-        ("http_proxy", proxy::address("http")),
-        ("https_proxy", proxy::address("https")),
-        ("no_proxy", proxy::exceptions()),
-    ];
-    command.envs(proxies.into_iter().filter_map(|(name, value)| Some((name, value?))));
+    let is_kept = |name: &str| name == "PATH" || PROXIES.contains(&name.to_lowercase().as_str());
+    command.envs(std::env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_kept)));
     command
 }
 

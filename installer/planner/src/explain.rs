@@ -13,8 +13,7 @@ use crate::plan::{HostPlan, ManualStep};
 use crate::rollout::{Gate, GateId, Graph, Opens, PlannedHost, graph};
 use config::desired::DesiredHost;
 use config::inventory::Rollout;
-use config::render::library;
-use data::Data;
+use config::render::built_in_library;
 
 /// The plans and the rollout graph from which each host's instructions are generated.
 #[derive(Debug)]
@@ -43,7 +42,7 @@ impl<'a> Explanation<'a> {
             return String::new();
         };
         let (desired, plan) = &self.hosts[index];
-        let library = library(&Data::built_in());
+        let library = built_in_library();
         let (mut nodes, mut functions) = (Vec::new(), BTreeMap::new());
         for node in self.graph.nodes.iter().filter(|node| node.host == index) {
             let actions = node.steps.iter().map(|step| &plan.steps[*step].action);

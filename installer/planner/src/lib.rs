@@ -15,6 +15,7 @@ pub mod installed;
 pub mod left_hosts;
 #[cfg(feature = "test-support")]
 pub mod memory;
+pub mod omitted;
 pub mod overview;
 pub mod plan;
 pub mod restore;

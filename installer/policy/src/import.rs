@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::group::{Group, Kind, Tag};
 use super::profile::{Direction, Profile};
+use super::rule::Rule;
 use super::stored::{Stored, tag_name};
 
 /// Generates inventory tables that reproduce the cluster's current policy, so that applying them changes nothing. Only
@@ -18,6 +19,8 @@ pub fn import(stored: &Stored, kinds: &BTreeSet<Kind>) -> String {
     for (group, profile) in &stored.policy.profiles {
         if let Some(part) = stored.foreign.get(group).and_then(|parts| parts.first()) {
             left_out.push(format!("the {group}, because an inventory cannot express this: {part}"));
+        } else if let Some(cidr) = profile.all_rules().find_map(Rule::ipv6) {
+            left_out.push(format!("the {group}, whose rule with `cidr {cidr}` matches every IPv4 address"));
         } else if !profile.tags.contains(&Tag::Group(group.clone())) {
             left_out.push(format!("the {group}, whose profile is missing the group's own tag"));
         } else if !kinds.contains(&group.kind()) {

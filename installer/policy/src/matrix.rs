@@ -1,13 +1,16 @@
 //! The connectivity matrix: which task groups, hosts and other addresses may connect to which others.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::decide::{End, Path, Verdict};
+use super::group::Tag;
 use super::party::{Party, Site};
 use super::profile::{Policy, Profile};
+use super::rule::Action;
 use super::traffic::Traffic;
 
 /// The allowed connections between all endpoints that a policy can tell apart.
@@ -46,6 +49,52 @@ impl<'a> Matrix<'a> {
         let mut parts = Traffic::divide(path.rules(), |service| path.decide(service.into()).verdict());
         let mut take = |verdict| parts.remove(&verdict).unwrap_or_default();
         Some(Reach { allowed: take(Verdict::Allowed), depends: take(Verdict::Depends) })
+    }
+
+    /// Those of [`Matrix::cells`] in which not everything is denied.
+    pub fn open_cells(&self) -> impl Iterator<Item = (&str, &str, Reach)> {
+        self.candidates().into_iter().filter_map(|(from, to)| {
+            let ((sender, from), (receiver, to)) = (&self.parties[from], &self.parties[to]);
+            let reach = self.reach(from, to).filter(|reach| !reach.is_empty())?;
+            Some((sender.as_str(), receiver.as_str(), reach))
+        })
+    }
+
+    /// The sorted indices of the senders and receivers that an inbound rule may connect. Most rules admit one tag, so
+    /// these are far fewer than all pairs.
+    pub fn candidates(&self) -> Vec<(usize, usize)> {
+        let profiles =
+            |party: &'_ Party| Vec::from_iter(party.groups.iter().map(|it| self.policy.profile(it)));
+        let profiles = Vec::from_iter(self.parties.iter().map(|(_, party)| profiles(party)));
+        let mut tagged: BTreeMap<&Tag, Vec<usize>> = BTreeMap::new();
+        for (index, own) in profiles.iter().enumerate() {
+            own.iter().flat_map(|it| &it.tags).for_each(|tag| tagged.entry(tag).or_default().push(index));
+        }
+        let count = self.parties.len();
+        let tasks = self.parties.partition_point(|(_, party)| party.is_task());
+        let mut pairs = Vec::new();
+        for (to, (_, receiver)) in self.parties.iter().enumerate() {
+            let mut senders: Vec<usize> = Vec::new();
+            // The first of the senders that no tag selects.
+            let mut first = if receiver.is_task() { count } else { 0 };
+            let rules = profiles[to].iter().flat_map(|profile| &profile.inbound);
+            for rule in rules.filter(|rule| rule.action == Action::Allow) {
+                // A host's tag depends on where a task runs, which the matrix leaves open.
+                let (tag, pool) =
+                    (rule.from.tag.as_ref().filter(|tag| tag.host().is_none()), receiver.address);
+                match (tag, rule.from.ipv4()) {
+                    (Some(tag), _) => senders.extend(tagged.get(tag).into_iter().flatten()),
+                    (None, Some(cidr)) if !cidr.contains(&pool) && !pool.contains(&cidr) => {
+                        first = first.min(tasks)
+                    }
+                    (None, _) => first = 0,
+                }
+            }
+            pairs.extend(senders.into_iter().chain(first..count).map(|from| (from, to)));
+        }
+        pairs.sort_unstable();
+        pairs.dedup();
+        pairs
     }
 
     /// All cells, row by row, with the names of the sender and of the receiver.

@@ -93,9 +93,12 @@ impl Site {
 
     /// Returns one representative task for each of the `groups`, with a display label for that group.
     pub(super) fn tasks(&self, groups: &BTreeSet<&Group>) -> Vec<(String, Party)> {
-        let label = |group: &Group| match self.hosts.values().any(|host| host.name.as_str() == group.name()) {
+        let hosts = BTreeSet::from_iter(self.hosts.values().map(|host| host.name.as_str()));
+        let mut namesakes: BTreeMap<&str, Vec<&Group>> = BTreeMap::new();
+        groups.iter().for_each(|group| namesakes.entry(group.name()).or_default().push(group));
+        let label = |group: &Group| match hosts.contains(group.name()) {
             true => group.full_label(),
-            false => group.label(groups.iter().copied()),
+            false => group.label(namesakes.get(group.name()).into_iter().flatten().copied()),
         };
         let task = |group: &Group| (label(group), self.task(std::slice::from_ref(group)));
         groups.iter().copied().map(task).collect()

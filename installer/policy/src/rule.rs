@@ -100,6 +100,13 @@ impl Protocol {
     }
 }
 
+impl Rule {
+    /// An IPv6 network in the rule, with which it matches every IPv4 address: see [`Side::ipv4`].
+    pub fn ipv6(&self) -> Option<IpNet> {
+        self.sides().into_iter().find_map(|side| side.cidr.filter(|_| side.ipv4().is_none()))
+    }
+}
+
 impl Side {
     /// The IPv4 address condition. For IPv4 packets, Felix omits an IPv6 network and applies the rest of the rule
     /// (`_rule_to_iptables_fragments_inner` in fiptgenerator.py).

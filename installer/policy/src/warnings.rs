@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ipnet::{IpNet, Ipv4Net};
+use ipnet::Ipv4Net;
 
 use super::declared::Declared;
 use super::group::{Group, Kind, Tag};
@@ -56,7 +56,7 @@ impl Review<'_> {
                 "assign that role or group to a host, or remove the rule",
             ));
         };
-        ipv6(place, rule)
+        icmpv6(place, rule)
             .or_else(|| rule.tags().find_map(|tag| self.unknown_tag(place, tag)))
             .or_else(|| self.sides(place, rule))
             .or_else(|| self.tunnel(place, rule))
@@ -153,15 +153,9 @@ impl Review<'_> {
     }
 }
 
-fn ipv6(place: &Place, rule: &Rule) -> Option<Diagnostic> {
-    if rule.protocol == Some(Protocol::Icmpv6) {
-        return Some(never(place, "tasks have only IPv4 addresses", "use `icmp`, or remove the rule"));
-    }
-    let cidr =
-        rule.sides().into_iter().find_map(|side| side.cidr.filter(|cidr| matches!(cidr, IpNet::V6(_))))?;
-    let message =
-        format!("this rule matches every IPv4 address: Felix ignores `cidr {cidr}` for IPv4 packets");
-    Some(Diagnostic::new(place, message).help("remove the rule: tasks have only IPv4 addresses"))
+fn icmpv6(place: &Place, rule: &Rule) -> Option<Diagnostic> {
+    (rule.protocol == Some(Protocol::Icmpv6))
+        .then(|| never(place, "tasks have only IPv4 addresses", "use `icmp`, or remove the rule"))
 }
 
 /// Returns a warning if a rule can never apply, because the `earlier` rules already match every packet that it would

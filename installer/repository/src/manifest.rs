@@ -163,7 +163,7 @@ pub struct PackageBuild {
     pub rpms: Vec<Utf8PathBuf>,
     #[serde(default)]
     pub source_rpm: Option<SourceRpm>,
-    /// The numbers of errors and warnings that rpmlint reported; `None` if rpmlint was not installed.
+    /// The numbers of errors and warnings that rpmlint reported; `None` if rpmlint did not run.
     #[serde(default)]
     pub lint: Option<Lint>,
     /// The third-party code that is bundled in the built RPMs.

@@ -20,7 +20,8 @@ pub fn read_keys<'a>(
     let mut keys: Vec<PackageKey> = Vec::new();
     for file in files {
         let read = |source| RepositoryError::Read { file: file.clone(), source };
-        let text = model::text::decode(&local::read_limited(file).map_err(read)?);
+        let text =
+            local::read_limited(file).and_then(|bytes| model::text::decode(file, &bytes)).map_err(read)?;
         let home = TempDir::new().map_err(read)?;
         let decoded = home.path().join("keys.asc");
         fs_err::write(&decoded, &text).map_err(read)?;

@@ -11,7 +11,6 @@
 )]
 #![allow(clippy::new_without_default, reason = "only tests use this crate")]
 
-pub mod defaults;
 pub mod packages;
 pub mod sshd;
 pub mod subnet;

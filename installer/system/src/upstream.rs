@@ -102,8 +102,8 @@ impl Upstream {
             }
         }
         upstream.release = release;
-        // Placeholders need little disk space, and a `former` version would still point to the real upstream.
-        upstream.change_packages(|_, recipe| recipe.retain(|key, _| !["disk_mib", "former"].contains(&key)));
+        // Placeholders need little disk space.
+        upstream.change_packages(|_, recipe| recipe.retain(|key, _| key != "disk_mib"));
         upstream
     }
 

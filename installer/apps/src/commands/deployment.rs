@@ -170,7 +170,7 @@ impl Deployment {
         Ok(accepted(session, id))
     }
 
-    /// The definition to send first, which omits the [`replicas`] that must wait. Also reports the risks of new volumes.
+    /// The definition to send first, which omits the [`replicas`] that must wait.
     fn first_step(
         &self,
         session: &mut Session<'_>,
@@ -178,9 +178,6 @@ impl Deployment {
         current: &App,
         restarts: bool,
     ) -> AppDefinition {
-        if let Some(note) = advice::volume_guard(wanted, current) {
-            session.hosts.report(Event::Note(note));
-        }
         // Marathon must reject the launch as locked: the forced steps would cancel the other deployment.
         if current.is_deploying() && !self.options.force {
             return wanted.clone();
@@ -225,7 +222,8 @@ impl Deployment {
             return Outcome { changes, ..outcome };
         }
         let instances = baseline.map_or(app.instances, |baseline| baseline.instances);
-        if clears && kept < instances {
+        // This does not depend on `kept`, because a kept task may have died meanwhile.
+        if clears {
             // Scaling would cancel an update that Marathon has made after all.
             let is_unknown = outcome.kind == AppOutcome::Unknown;
             if is_unknown || cancel::restore_instances(session, id, instances).is_err() {

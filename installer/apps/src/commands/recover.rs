@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::outcome::{AppOutcome, CommandError, Outcome};
 use super::session::Session;
 use super::transfer;
-use crate::api::AppState;
+use crate::api::{AppState, Call};
 use crate::event::Event;
 use crate::hosts::PAUSE;
 use crate::records::RECOVERIES;
@@ -103,6 +103,11 @@ fn execute(
     // released, because that takes a single request and leaves nothing to undo.
     if !is_release {
         record(session, &recovery)?;
+    }
+    // Each start that `volume-gate` has denied counts as a failure. An app that waits for no launch is not found.
+    match session.marathon.call(session.hosts, &Call::reset_delay(id)) {
+        Err(error) if error.is_not_found() => {}
+        answer => drop(answer?),
     }
     let mut asides = transfer::completed(session, &recovery)?;
     let (mut last, mut since, mut pause) = (None, session.hosts.elapsed(), Duration::ZERO);

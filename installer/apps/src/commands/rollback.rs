@@ -5,9 +5,11 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::baseline::Baseline;
+use super::cancel;
 use super::deployment::{DeployOptions, Deployment, Replaced};
 use super::outcome::{AppOutcome, Outcome};
 use super::session::Session;
+use crate::marathon::ATTEMPTS;
 use crate::view::App;
 use crate::{AppDefinition, Definitions, Dependencies, Update};
 use model::diagnostic::Explanation;
@@ -15,7 +17,7 @@ use model::diagnostic::Explanation;
 /// The operator may have chosen a short timeout to detect failures early, but a rollback must also clear them away.
 const SHORTEST_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// Returns an app to its last good version, if the `outcome` of its `deployment` is a timeout.
+/// Returns an app to its last good version, if the `outcome` of its `deployment` is a timeout, or unknown.
 pub(super) fn roll_back(
     session: &mut Session<'_>,
     outcome: Outcome,
@@ -23,13 +25,10 @@ pub(super) fn roll_back(
     timeout: Duration,
     keeps_instances: bool,
 ) -> Outcome {
-    let back = match outcome.kind {
-        AppOutcome::Waiting => {
-            try_roll_back(session, &outcome.id, deployment, timeout.max(SHORTEST_TIMEOUT), keeps_instances)
-        }
-        AppOutcome::Unknown => Err("the new version may be working".into()),
-        _ => return outcome,
-    };
+    if !matches!(outcome.kind, AppOutcome::Waiting | AppOutcome::Unknown) {
+        return outcome;
+    }
+    let back = try_roll_back(session, &outcome, deployment, timeout.max(SHORTEST_TIMEOUT), keeps_instances);
     let back = match back {
         Ok(back) => back,
         Err(why) => return Outcome { text: outcome.text.and(why.prefixed("not rolled back: ")), ..outcome },
@@ -44,16 +43,28 @@ pub(super) fn roll_back(
 
 fn try_roll_back(
     session: &mut Session<'_>,
-    id: &str,
+    failed: &Outcome,
     deployment: &Deployment,
     timeout: Duration,
     keeps_instances: bool,
 ) -> Result<Outcome, Explanation> {
-    let replaced = deployment.replaced.get(id).ok_or("the app has no previous definition")?;
-    let current = session.marathon.definition(session.hosts, id)?.unwrap_or_default();
+    const MAY_WORK: &str = "the new version may be working";
+    let (id, is_unknown) = (failed.id.as_str(), failed.kind == AppOutcome::Unknown);
+    let missing = if is_unknown { MAY_WORK } else { "the app has no previous definition" };
+    let replaced = deployment.replaced.get(id).ok_or(missing)?;
+    let until = session.hosts.elapsed() + timeout;
+    let mut current = session.marathon.definition(session.hosts, id);
+    if current.is_err() && session.await_marathon(until) {
+        current = session.marathon.definition(session.hosts, id);
+    }
+    let current = current?.unwrap_or_default();
     let app = App::read(&current).ok_or("the app has been removed meanwhile")?;
-    if deployment.watches.get(id).is_some_and(|watch| watch.is_changed_again(&app)) {
-        return Err("the app has been changed again meanwhile".into());
+    match deployment.watches.get(id) {
+        Some(watch) if watch.is_changed_again(&app) => {
+            return Err("the app has been changed again meanwhile".into());
+        }
+        Some(watch) if is_unknown && watch.is_complete(&app) => return Err(MAY_WORK.into()),
+        _ => {}
     }
     let good = last_good(session, id, replaced, keeps_instances)?;
     let update = Update { wanted: &good, current: &current };
@@ -66,7 +77,7 @@ fn try_roll_back(
     // A restart with more volumes than instances could give a task the wrong one, so the count comes last.
     let volumes = if app.has_volumes() { app.tasks.len() as u64 } else { 0 };
     if (1..volumes).contains(&good.instances()) && (update.restarts() || update.leaves_outdated_tasks()) {
-        let restarted = force(session, good.clone().with_instances(volumes), timeout, false);
+        let restarted = force(session, &good.clone().with_instances(volumes), timeout, false);
         let can_scale_down = match restarted.kind {
             AppOutcome::Running => true,
             AppOutcome::Waiting => serves_oldest_volumes(session, &good),
@@ -76,7 +87,7 @@ fn try_roll_back(
             return Ok(with_current_definition(session, restarted, &good));
         }
     }
-    let outcome = force(session, good.clone(), timeout, true);
+    let outcome = force(session, &good, timeout, true);
     Ok(with_current_definition(session, outcome, &good))
 }
 
@@ -101,15 +112,34 @@ fn with_current_definition(session: &mut Session<'_>, outcome: Outcome, good: &A
     Outcome { text: outcome.text.and(state), ..outcome }
 }
 
+/// Launches `app` by force, which is safe to repeat until Marathon has accepted it.
 fn force(
     session: &mut Session<'_>,
-    app: AppDefinition,
+    app: &AppDefinition,
     timeout: Duration,
     skips_unreachable: bool,
 ) -> Outcome {
-    let mut deployment = Deployment::new(session, DeployOptions { force: true, waits: true, timeout });
-    deployment.skips_unreachable = skips_unreachable;
-    deployment.launch(session, &[app], &Dependencies::default(), false).remove(0)
+    let (id, until) = (app.id(), session.hosts.elapsed() + timeout);
+    let mut attempts = 0;
+    let mut outcome = loop {
+        let mut deployment = Deployment::new(session, DeployOptions { force: true, waits: true, timeout });
+        deployment.skips_unreachable = skips_unreachable;
+        let outcome =
+            deployment.launch(session, std::slice::from_ref(app), &Dependencies::default(), false).remove(0);
+        if deployment.watches.contains_key(&id) {
+            return outcome;
+        }
+        attempts += 1;
+        if attempts == ATTEMPTS || !session.await_marathon(until) {
+            break outcome;
+        }
+    };
+    // The failed launch, or an attempt, may have lowered the count. Only a definition may add tasks with volumes.
+    if !app.has_volume() && cancel::restore_instances(session, &id, app.instances()).is_err() {
+        let count = app.instances();
+        outcome.text = outcome.text.and(Explanation::from(format!("`instances` may be below {count}")));
+    }
+    outcome
 }
 
 /// Whether the replicas that will remain are serving. The others may refuse to start on their empty volumes.

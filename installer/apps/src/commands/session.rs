@@ -7,8 +7,8 @@ use std::time::Duration;
 use super::outcome::CommandError;
 use crate::api::Info;
 use crate::event::Event;
-use crate::hosts::Hosts;
-use crate::marathon::{Marathon, MarathonError};
+use crate::hosts::{Hosts, PAUSE};
+use crate::marathon::{ATTEMPTS, Marathon, MarathonError};
 use crate::records::{self, RECOVERIES};
 use crate::recovery::{self, Recovery};
 use crate::unreachable::unreachable_among;
@@ -47,7 +47,11 @@ impl<'a> Session<'a> {
         let selected =
             selected.iter().filter_map(|desired| Some((cluster.host(desired.host.as_str())?, &**desired)));
         let instances = Marathon::on(selected.clone().map(|(host, _)| host));
-        let (marathon, info) = instances.find(hosts).map_err(CommandError::Unavailable)?;
+        let mut found = instances.find(hosts, Duration::ZERO);
+        for _ in 1..ATTEMPTS {
+            found = found.or_else(|_| instances.find(hosts, PAUSE));
+        }
+        let (marathon, info) = found.map_err(CommandError::Unavailable)?;
         let reachable = selected.filter(|(host, _)| !unreachable.contains(&host.name)).collect();
         let next_reminder = hosts.elapsed() + FIRST_REMINDER;
         Ok(Self { cluster, info, hosts, marathon, reachable, unreachable_agents: Vec::new(), next_reminder })
@@ -159,9 +163,24 @@ impl<'a> Session<'a> {
     /// Switches to a Marathon instance that responds, and returns whether there is one.
     pub(super) fn fail_over(&mut self) -> bool {
         let instances = Marathon::on(self.reachable.iter().map(|(host, _)| *host));
-        let Ok((marathon, _)) = instances.find(self.hosts) else { return false };
+        let Ok((marathon, _)) = instances.find(self.hosts, Duration::ZERO) else { return false };
         self.marathon = marathon;
         true
+    }
+
+    /// Waits up to the time `until` for an instance that responds, and returns whether there is one.
+    pub(super) fn await_marathon(&mut self, until: Duration) -> bool {
+        while self.hosts.elapsed() < until && !self.hosts.is_cancelled() {
+            if self.fail_over() {
+                return true;
+            }
+            // Pauses take place on a host.
+            let pause = [Question::Script(":".to_owned())];
+            if !self.reachable.iter().any(|(host, _)| self.hosts.ask(&host.name, &pause, PAUSE).is_ok()) {
+                break;
+            }
+        }
+        false
     }
 
     pub(super) fn progress(&mut self, text: String) {

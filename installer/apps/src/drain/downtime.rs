@@ -2,10 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use super::{Move, because};
+use super::{Departure, Move, because};
+use crate::api::Call;
+use crate::hosts::Hosts;
+use crate::marathon::Marathon;
+use crate::places;
 use crate::procedure::Stop;
-use crate::view::App;
-use model::diagnostic::{beginning, few};
+use crate::view::{App, Task, View};
+use config::resolve::Cluster;
+use model::diagnostic::{Explanation, beginning, closest, few};
 
 /// The fix for tasks that do not fit elsewhere.
 pub(super) const MAKE_ROOM: &str = "free up resources on other agents";
@@ -16,7 +21,41 @@ pub(super) const CHECK_APPS: &str = "check `apps list`";
 /// The maximum number of options in a help text.
 const MOST: usize = 20;
 
+/// An error for each name in `--allow-downtime` that is no application. There is none if Marathon does not respond,
+/// since the run may repair it.
+pub fn unknown_applications(cluster: &Cluster, hosts: &mut dyn Hosts) -> Vec<Explanation> {
+    if cluster.allowed_downtime.is_empty() {
+        return Vec::new();
+    }
+    let Ok(listed) = Marathon::on(&cluster.hosts).call(hosts, &Call::apps()) else { return Vec::new() };
+    let ids =
+        Vec::from_iter(listed["apps"].as_array().into_iter().flatten().filter_map(|app| app["id"].as_str()));
+    let error = |name: &String| {
+        let help = match closest(name, ids.iter().copied()) {
+            Some(near) => format!("Did you mean `{near}`?"),
+            None => "Pass the ID of one application, as `apps list` shows it.".to_owned(),
+        };
+        Explanation::new(format!("`--allow-downtime {name}` matches no application"), help)
+    };
+    cluster.allowed_downtime.iter().filter(|name| !ids.contains(&name.as_str())).map(error).collect()
+}
+
 impl Move {
+    /// The applications that may stop, each with the number of tasks that other agents can take. Marathon relaunches
+    /// those too, and may give them the room before a protected application.
+    pub(super) fn rivals<'v>(
+        &self,
+        view: &'v View,
+        is_here: impl Fn(&Task) -> bool,
+    ) -> Vec<(&'v App, usize)> {
+        let agents = view.master.as_ref().map_or(&[][..], |master| &master.agents);
+        let moves = |app: &App| !app.has_volumes() || self.departure == Departure::Permanent;
+        let allowed = view.apps.iter().filter(|app| !self.protects(app) && moves(app));
+        let counted =
+            allowed.map(|app| (app, places::relaunched(app, &is_here, agents, |agent| !self.is(agent))));
+        counted.filter(|(_, count)| *count > 0).collect()
+    }
+
     /// Whether the drain must keep the application serving.
     pub(super) fn protects(&self, app: &App) -> bool {
         !self.allowed_downtime.contains(&app.id)

@@ -82,6 +82,9 @@ impl Test<'_> {
             .filter_map(|pair| Attempt::new(&self.declared, running, pair, SERVICE))
             .collect();
         try_all(hosts, &mut attempts);
+        if hosts.is_cancelled() {
+            return;
+        }
         let unrouted = unrouted(&attempts);
         let reached = pairs(self.tasks).map(|(from, to)| {
             match attempts.iter().find(|attempt| (attempt.from, attempt.to) == (from, to)) {

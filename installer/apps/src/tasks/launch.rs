@@ -54,7 +54,7 @@ impl Probes {
         if self.tasks.iter().all(|task| task.agent.is_none()) {
             return Ok(Some("none of the queried hosts is an agent".to_owned()));
         }
-        let (_, info) = setup.marathon().find(hosts)?;
+        let (_, info) = setup.marathon().find(hosts, Duration::ZERO)?;
         let needs_netgroups = self.tasks.iter().any(|task| task.network().is_none());
         let is_too_new = needs_netgroups && info.kind.is_some_and(|version| is_from(&version, "1.5"));
         Ok(is_too_new.then(|| format!("Marathon {} no longer supports netgroups", info.version)))

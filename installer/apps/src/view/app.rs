@@ -38,6 +38,7 @@ pub struct App {
     readiness_check_results: Option<Vec<Readiness>>,
     deployments: Vec<Deployment>,
     upgrade_strategy: Option<UpgradeStrategy>,
+    residency: Option<Residency>,
     pub(crate) tasks_running: u64,
     pub(crate) tasks_staged: u64,
     pub(crate) tasks: Vec<Task>,
@@ -83,6 +84,12 @@ struct Readiness {
 #[serde(rename_all = "camelCase")]
 struct UpgradeStrategy {
     minimum_health_capacity: Option<f64>,
+}
+
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Residency {
+    task_lost_behavior: String,
 }
 
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -135,6 +142,13 @@ pub(crate) struct Failure {
     /// Whether the master shows that the task's last run has failed.
     #[serde(skip)]
     follows_crash: bool,
+}
+
+impl Failure {
+    /// Whether this is how Mesos reports that templates/mesos-agent/chown has kept the task from starting.
+    pub(crate) fn is_denied_start(&self) -> bool {
+        self.message.contains("Failed to change the ownership of the persistent volume")
+    }
 }
 
 impl App {
@@ -258,6 +272,18 @@ impl App {
         self.tasks.iter().any(|task| !task.local_volumes.is_empty())
     }
 
+    /// Whether a task that is lost with its volume waits for the data. templates/volume-gate/gate.py enforces this.
+    pub(crate) fn waits_for_data(&self) -> bool {
+        let relaunches = |residency: &Residency| residency.task_lost_behavior == "RELAUNCH_AFTER_TIMEOUT";
+        self.has_volumes() && !self.residency.as_ref().is_some_and(relaunches)
+    }
+
+    /// Whether an instance is missing because its volume is lost.
+    pub(crate) fn is_held(&self) -> bool {
+        let running = self.tasks.iter().filter(|task| task.is_running()).count() as u64;
+        self.waits_for_data() && running < self.instances && self.tasks.iter().any(Task::has_lost_volumes)
+    }
+
     /// The sizes in MiB of the persistent volumes in the application's definition.
     pub(crate) fn volume_sizes(&self) -> impl Iterator<Item = f64> {
         let mounts = self.container.iter().flat_map(|container| container.volumes.iter().flatten());
@@ -317,9 +343,17 @@ impl App {
             {
                 false
             }
+            _ if last.is_denied_start() => self.missing() > 0,
             _ => last.state != "TASK_LOST",
         };
         self.current_failure().filter(|last| is_own(last))
+    }
+
+    /// The last task failure, if the task had an earlier definition and was not lost.
+    pub(crate) fn earlier_failure(&self) -> Option<&Failure> {
+        self.last_task_failure
+            .as_ref()
+            .filter(|last| self.current_failure().is_none() && last.state != "TASK_LOST")
     }
 
     /// The last task failure, unless the task had an earlier definition.

@@ -131,14 +131,6 @@ impl Builder {
         }
     }
 
-    /// Returns the image that has the build requirements installed; `None` unless building in a container.
-    pub(super) fn image(&self) -> Option<&str> {
-        match self {
-            Self::Host(_) | Self::Mock(_) => None,
-            Self::Container { image, .. } => Some(image),
-        }
-    }
-
     /// Removes the container that builds in `topdir`, because a container outlives the command that started it. Does
     /// nothing for the other back ends.
     pub(super) fn stop(&self, topdir: &Utf8Path) {

@@ -25,16 +25,14 @@ pub struct Options {
     /// The paths passed with `--source`, by source name. Each is an archive, a directory or a git repository to use
     /// instead of a download.
     pub overrides: BTreeMap<String, Utf8PathBuf>,
-    /// The version that the operator chose for each package, among the versions that the release offers.
-    pub versions: BTreeMap<String, String>,
     /// Mirrors to try before upstream, in this order.
     pub mirrors: Vec<Mirror>,
     /// Whether network access is forbidden.
     pub offline: bool,
     /// The contents of the lock file: the recorded digests of source files that have no published checksum.
     pub lock: Lock,
-    /// The path of the lock file, in which source digests are recorded.
-    pub lock_file: Utf8PathBuf,
+    /// The paths of the files from which `lock` was read, for messages.
+    pub lock_files: String,
     /// The command-line options that a suggested `sources` command must repeat to use the same release, lock file and
     /// cache. Each is preceded by a space.
     pub repeated: String,
@@ -45,7 +43,7 @@ pub struct Options {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Mirror {
     Directory(Utf8PathBuf),
-    /// A mirror on a server. The base URL has no trailing `/`.
+    /// A mirror on a server.
     Url(Url),
 }
 

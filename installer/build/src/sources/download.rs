@@ -4,14 +4,13 @@ use std::io::{self, Read as _, Write as _};
 use std::time::{Duration, Instant};
 
 use camino::Utf8Path;
+use ureq::Agent;
 use ureq::config::RedirectAuthHeaders;
 use ureq::http::{Response, StatusCode, header};
 use ureq::tls::{PemItem, RootCerts, TlsConfig, TlsProvider, parse_pem};
-use ureq::{Agent, Proxy};
 
 use super::limits::SLOWEST;
-use super::{Retry, Url, trust};
-use local::proxy;
+use super::{Retry, Url, trust, without_credentials};
 
 /// How often a download continues at once after an attempt that made progress.
 const ATTEMPTS: u32 = 6;
@@ -40,23 +39,20 @@ impl From<ureq::Error> for DownloadError {
         let closed = [BrokenPipe, ConnectionAborted, ConnectionRefused, ConnectionReset, UnexpectedEof];
         let retry = match &error {
             ureq::Error::Io(error) if closed.contains(&error.kind()) => Some(Retry::default()),
-            error => Retry::of_message(&error.to_string()),
+            ureq::Error::NativeTls(_) => Some(Retry::default()),
+            ureq::Error::ConnectProxyFailed(reason) => {
+                reason.split([' ', '/']).find_map(|word| word.parse().ok()).and_then(Retry::of_status)
+            }
+            _ => None,
         };
-        Self::Unreachable(error.to_string(), retry)
+        Self::Unreachable(without_credentials(&error.to_string()), retry)
     }
 }
 
-/// An HTTP client for `url`, with the trusted certificates and the proxy of the environment.
-pub(super) fn agent(url: &str) -> Result<Agent, DownloadError> {
-    let scheme = if url.starts_with("https://") { "https" } else { "http" };
-    // Leave the proxy address out of the message, because it can contain a password.
-    let invalid =
-        |_| DownloadError::Unreachable(format!("{scheme}_proxy is not a valid proxy address"), None);
-    let proxy =
-        proxy::address(scheme).map(|address| with_exceptions(&address)).transpose().map_err(invalid)?;
+/// An HTTP client with the trusted certificates. ureq takes the proxy from the environment.
+pub(super) fn agent() -> Agent {
     let tls = TlsConfig::builder().provider(TlsProvider::NativeTls).root_certs(roots()).build();
     let config = Agent::config_builder()
-        .proxy(proxy)
         .tls_config(tls)
         .http_status_as_error(false)
         .redirect_auth_headers(RedirectAuthHeaders::SameHost)
@@ -64,7 +60,7 @@ pub(super) fn agent(url: &str) -> Result<Agent, DownloadError> {
         .timeout_recv_response(Some(Duration::from_secs(60)))
         .user_agent(concat!("calico-mesos-install/", env!("CARGO_PKG_VERSION")))
         .build();
-    Ok(config.into())
+    config.into()
 }
 
 fn roots() -> RootCerts {
@@ -76,23 +72,6 @@ fn roots() -> RootCerts {
         _ => None,
     });
     RootCerts::new_with_certs(&certificates.collect::<Vec<_>>())
-}
-
-/// Returns the proxy at `address`, configured to bypass the hosts in `no_proxy`. Each `no_proxy` entry also covers its
-/// subdomains, as it does in the other programs that the build runs.
-fn with_exceptions(address: &str) -> Result<Proxy, ureq::Error> {
-    let parsed = Proxy::new(address)?;
-    let mut proxy = Proxy::builder(parsed.protocol()).host(parsed.host()).port(parsed.port());
-    if let Some(name) = parsed.username() {
-        proxy = proxy.username(name);
-    }
-    if let Some(password) = parsed.password() {
-        proxy = proxy.password(password);
-    }
-    for name in proxy::exceptions().unwrap_or_default().split([',', ' ']).filter(|name| !name.is_empty()) {
-        proxy = proxy.no_proxy(name).no_proxy(&format!(".{name}"));
-    }
-    proxy.build()
 }
 
 /// Downloads `url` to the file `partial`, resuming any earlier download, even one from another process. `progress`
@@ -153,7 +132,7 @@ fn attempt(
     // joining parts of two different versions of the file.
     let tag = fs_err::read_to_string(&tag_file).unwrap_or_default();
     let have = if tag.is_empty() { 0 } else { length(partial) };
-    let mut request = agent.get(url.to_string()).header(header::ACCEPT_ENCODING, "identity");
+    let mut request = agent.get(url.with_query()).header(header::ACCEPT_ENCODING, "identity");
     if let Some(authorization) = url.authorization() {
         request = request.header(header::AUTHORIZATION, authorization);
     }
@@ -235,7 +214,7 @@ mod tests {
     #[test]
     fn a_server_that_stalls_is_given_up() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let url = Url::new(&format!("http://{}/thing", listener.local_addr().unwrap()));
+        let url = Url::parse(&format!("http://{}/thing", listener.local_addr().unwrap())).unwrap();
         let server = std::thread::spawn(move || {
             let (mut stream, _) = listener.accept().unwrap();
             stream
@@ -245,8 +224,7 @@ mod tests {
         });
         let directory = tempfile::tempdir().unwrap();
         let partial = Utf8Path::from_path(directory.path()).unwrap().join("partial");
-        let ended =
-            download(&agent(&url).unwrap(), &url, &partial, 1 << 20, Duration::from_secs(1), &|_, _| {});
+        let ended = download(&agent(), &url, &partial, 1 << 20, Duration::from_secs(1), &|_, _| {});
         assert!(matches!(ended, Err(DownloadError::Unreachable(_, None))), "{ended:?}");
         let (_stream, listener) = server.join().unwrap();
         listener.set_nonblocking(true).unwrap();

@@ -25,7 +25,8 @@ pub(super) fn obtain(
     sha256: Option<Digest>,
     file: Option<&str>,
 ) -> Result<Obtained, SourceError> {
-    let wanted = WantedFile::new(context, url, sha256, file_name(url, file));
+    let wanted =
+        WantedFile { origin: url.plain(), ..WantedFile::new(context, url, sha256, file_name(url, file)) };
     if let Some(path) = context.options.overrides.get(context.wanted.name) {
         return wanted.given(path);
     }
@@ -33,9 +34,9 @@ pub(super) fn obtain(
     wanted.fetch(|| wanted.stored(), || wanted.downloaded(url, SourceLocation::Upstream))
 }
 
-/// Fails if the file at `path` is a web page although its `name` is that of an archive. Proxies and login portals send
-/// such pages with the status 200. `from` is the file's origin, for the message.
-pub(super) fn reject_web_page(
+/// Fails if the file at `path` is empty, a web page or JSON although its `name` is that of an archive. Proxies and login
+/// portals send such responses with the status 200. `from` is the file's origin, for the message.
+pub(super) fn require_archive(
     wanted: &SourceRequest<'_>,
     name: &str,
     path: &Utf8Path,
@@ -47,11 +48,15 @@ pub(super) fn reject_web_page(
     let mut start = Vec::new();
     let read = fs_err::File::open(path).and_then(|file| file.take(512).read_to_end(&mut start));
     read.map_err(|source| SourceError::io(format!("reading {path}"), source))?;
-    if !String::from_utf8_lossy(&start).trim_start_matches('\u{feff}').trim_start().starts_with('<') {
-        return Ok(());
-    }
+    let content =
+        match String::from_utf8_lossy(&start).trim_start_matches('\u{feff}').trim_start().chars().next() {
+            None => "empty",
+            Some('<') => "a web page",
+            Some('{' | '[') => "JSON",
+            Some(_) => return Ok(()),
+        };
     Err(wanted.unavailable(Explanation::new(
-        format!("{from} is a web page, not an archive"),
+        format!("{from} is {content}, not an archive"),
         "Open it in a browser: a proxy may block the download, or the server may require a login.",
     )))
 }
@@ -91,6 +96,8 @@ pub(super) fn verify(
 pub(super) struct WantedFile<'a> {
     context: &'a Context<'a>,
     url: &'a str,
+    /// The URL for published files.
+    origin: &'a str,
     name: &'a str,
     expected: Option<Digest>,
     is_pinned_by_release: bool,
@@ -112,6 +119,7 @@ impl<'a> WantedFile<'a> {
         Self {
             context,
             url,
+            origin: url,
             name,
             expected,
             is_pinned_by_release: sha256.is_some(),
@@ -233,8 +241,7 @@ impl<'a> WantedFile<'a> {
             let source = wanted.name.to_owned();
             (self.context.observe)(SourceEvent::SourceProgress { source, bytes, total });
         };
-        let done =
-            agent(from).and_then(|agent| download(&agent, from, &partial, self.limit, TIMEOUT, &progress));
+        let done = download(&agent(), from, &partial, self.limit, TIMEOUT, &progress);
         done.map_err(|error| match error {
             DownloadError::Io(error) => self.io(error),
             DownloadError::Unreachable(_, retry) => {
@@ -272,7 +279,7 @@ impl<'a> WantedFile<'a> {
         how: SourceLocation,
     ) -> Result<(), SourceError> {
         let Some(expected) = self.expected else {
-            return reject_web_page(self.context.wanted, self.name, &file.path, from);
+            return require_archive(self.context.wanted, self.name, &file.path, from);
         };
         if expected == file.digest {
             return Ok(());
@@ -289,7 +296,7 @@ impl<'a> WantedFile<'a> {
         } else {
             format!(
                 "If you trust the new file, delete [files.\"{}\"] from the lock file {}.",
-                self.url, self.context.options.lock_file
+                self.url, self.context.options.lock_files
             )
         };
         let help = (!matches!(how, SourceLocation::Mirror)).then_some(help);
@@ -297,7 +304,7 @@ impl<'a> WantedFile<'a> {
     }
 
     pub(super) fn obtained(&self, how: SourceLocation, path: Utf8PathBuf, digest: Digest) -> Obtained {
-        let origin = Origin { uri: self.url.to_owned() };
+        let origin = Origin { uri: self.origin.to_owned() };
         Obtained::one(
             how,
             SourceFile { name: self.name.to_owned(), digest, origin, content: Content::File(path) },

@@ -10,7 +10,9 @@
 //! to each file, so a tampered repository cannot substitute other content.
 
 use std::collections::BTreeSet;
+use std::ffi::OsStr;
 use std::io::{self, BufRead as _, BufReader, BufWriter, Read as _, Write as _};
+use std::os::unix::ffi::OsStrExt as _;
 use std::process::{Child, ChildStdout, Command, Stdio};
 
 use camino::{Utf8Path, Utf8PathBuf};
@@ -254,6 +256,9 @@ timeout 3h git "$@" &
 trap "kill $!" HUP INT TERM
 wait $!"#;
 
+/// A credential helper that reads the environment, because all users can read a process's arguments.
+const HELPER: &str = r#"!f() { printf 'username=%s\npassword=%s\n' "$SOURCE_USER" "$SOURCE_PASSWORD"; }; f"#;
+
 /// Fetches one commit from `url` into the repository at `path`, creating that if needed. The caller must hold the
 /// lock of that repository.
 ///
@@ -268,21 +273,36 @@ pub(super) fn fetch<'a>(path: &'a Utf8Path, url: &Url, commit: &str) -> Result<R
         .ok_or_else(|| GitError::Problem(format!("{path} is not a git repository").into()))?;
     // A git that was killed leaves this file, and no later one fetches while it exists.
     let _ = fs_err::remove_file(path.join("shallow.lock"));
+    // A killed tool leaves the temporary directory below.
+    for left in fs_err::read_dir(path)?.flatten().filter(|it| it.file_name().as_bytes().starts_with(b".tmp"))
+    {
+        let _ = fs_err::remove_dir_all(left.path());
+    }
     // A failed fetch would leave an incomplete pack in the repository. Receive the pack in a temporary directory
-    // instead, which is always deleted.
+    // instead.
     let received = tempfile::tempdir_in(path)?;
     let packs = received.path().join("pack");
     fs_err::create_dir(&packs)?;
     let mut fetch = isolated("sh");
+    fetch.args(["-c", LIMITED, "sh", &(LARGEST / 512).to_string()]).args([
+        "--git-dir",
+        path.as_str(),
+        "-c",
+        "fetch.unpackLimit=1",
+    ]);
+    if let Some([user, password]) = url.login() {
+        // The helper is for this server only, not for one to which it redirects.
+        let server = url.splitn(4, '/').take(3).collect::<Vec<_>>().join("/");
+        fetch.args(["-c", &format!("credential.{server}.helper={HELPER}")]);
+        fetch.env("SOURCE_USER", OsStr::from_bytes(user)).env("SOURCE_PASSWORD", OsStr::from_bytes(password));
+    }
     fetch
-        .args(["-c", LIMITED, "sh", &(LARGEST / 512).to_string()])
-        .args(["--git-dir", path.as_str(), "-c", "fetch.unpackLimit=1"])
-        .args(["fetch", "--quiet", "--depth=1", "--no-tags", "--", &url.expose(), commit])
+        .args(["fetch", "--quiet", "--depth=1", "--no-tags", "--", url.plain(), commit])
         .env("GIT_OBJECT_DIRECTORY", received.path())
         .env("GIT_ALTERNATE_OBJECT_DIRECTORIES", &repository.objects)
         .env("GIT_HTTP_LOW_SPEED_LIMIT", SLOWEST.to_string())
         .env("GIT_HTTP_LOW_SPEED_TIME", TIMEOUT.as_secs().to_string())
-        // Only the trace shows `Retry-After`.
+        // Only the trace shows the HTTP status and `Retry-After`.
         .envs([("GIT_TRACE_CURL", "1"), ("GIT_TRACE_CURL_NO_DATA", "1")]);
     if let Some(bundle) = trust::bundle() {
         let file = received.path().join("ca.pem");
@@ -291,7 +311,7 @@ pub(super) fn fetch<'a>(path: &'a Utf8Path, url: &Url, commit: &str) -> Result<R
     }
     match program::capture(&mut fetch, &format!("fetching {commit} from {url}")) {
         Ok(_) => {}
-        Err(ProgramError::Failed { stderr, .. }) => return Err(failure(&stderr)),
+        Err(ProgramError::Failed { stderr, .. }) => return Err(failure(url, &stderr)),
         Err(error) => return Err(error.into()),
     }
     let mut files =
@@ -305,13 +325,23 @@ pub(super) fn fetch<'a>(path: &'a Utf8Path, url: &Url, commit: &str) -> Result<R
 }
 
 /// Reads the standard error of a failed fetch, in which messages are mixed with the trace of HTTP requests.
-fn failure(stderr: &str) -> GitError {
+fn failure(url: &Url, stderr: &str) -> GitError {
     let (trace, messages): (Vec<_>, Vec<_>) = stderr.lines().partition(|line| line.contains(" http.c:"));
-    let after = trace.iter().rev().find_map(|line| {
-        let (name, value) = line.split_once("<= Recv header: ")?.1.split_once(':')?;
+    let received = || trace.iter().rev().filter_map(|line| Some(line.split_once("<= Recv header: ")?.1));
+    let after = received().find_map(|line| {
+        let (name, value) = line.split_once(':')?;
         name.eq_ignore_ascii_case("retry-after").then_some(value)
     });
-    let retry = Retry::of_message(&messages.join("\n")).map(|retry| retry.with_header(after));
+    // httparse rejects the status line that curl prints for HTTP/2.
+    let status = received().find_map(|line| line.strip_prefix("HTTP/")?.split(' ').nth(1)?.parse().ok());
+    let retry = match status {
+        Some(status @ 400..) => Retry::of_status(status).map(|retry| retry.with_header(after)),
+        // Over SSH, a denied login cannot be distinguished from a temporary failure.
+        _ => ["http://", "https://", "git://"]
+            .iter()
+            .any(|scheme| url.starts_with(scheme))
+            .then(Retry::default),
+    };
     let fatal = messages.iter().find_map(|line| line.strip_prefix("fatal: "));
     let message = fatal.or(messages.last().copied()).unwrap_or("git printed no error message");
     GitError::Fetch(without_credentials(message), retry)

@@ -29,7 +29,7 @@ pub(super) fn obtain(context: &Context<'_>, file: &str, how: &str) -> Result<Obt
         );
         let help = format!(
             "If you trust the new file, delete [files.\"{key}\"] from the lock file {}.",
-            options.lock_file
+            options.lock_files
         );
         return Err(wanted.unavailable(Explanation::new(cause, help)));
     }

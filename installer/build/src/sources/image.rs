@@ -16,6 +16,7 @@ use super::layers::ImageArchive;
 use super::store::{Store, StoredFile, describe};
 use super::{Obtained, Options, SourceError, SourceRequest, registry};
 use model::Digest;
+use model::diagnostic::{Explanation, commas};
 
 impl Image<'_> {
     /// Returns the path of an image archive that the operator supplied, if it should be used instead of the image from
@@ -33,6 +34,20 @@ impl Image<'_> {
         (digest != Some(locked.sha256) && (is_chosen || is_recorded)).then_some(path)
     }
 
+    /// Fails if the supplied archive `path` contains another image. The registry and the namespace may differ.
+    pub(super) fn check_name(&self, wanted: &SourceRequest<'_>, path: &Utf8Path) -> Result<(), SourceError> {
+        let names = ImageArchive::open(path).ok().flatten().map(|archive| archive.names).unwrap_or_default();
+        if names.is_empty()
+            || names.iter().any(|name| name.rsplit('/').next() == self.name.rsplit('/').next())
+        {
+            return Ok(());
+        }
+        Err(wanted.unavailable(Explanation::new(
+            format!("{path} contains {}, not {}", commas(&names), self.name),
+            format!("Pass the output of `docker save {}`.", self.name),
+        )))
+    }
+
     /// Returns the digests under which the download cache may hold this source. One is the digest in the lock file. The
     /// other is the digest of the archive that this machine's skopeo wrote for the same image manifest.
     pub(super) fn stored(&self, options: &Options) -> impl Iterator<Item = Digest> {
@@ -43,7 +58,8 @@ impl Image<'_> {
 
     pub(super) fn obtain(&self, context: &Context<'_>) -> Result<Obtained, SourceError> {
         let Context { wanted, options, .. } = context;
-        if self.given(wanted, options).is_some() {
+        if let Some(path) = self.given(wanted, options) {
+            self.check_name(wanted, &path)?;
             return given::obtain(context, &self.file, "");
         }
         let pinned = options.lock.get(&self.key).and_then(|locked| locked.manifest);

@@ -20,6 +20,8 @@ pub(super) struct ImageArchive<'a> {
     path: &'a Utf8Path,
     /// The offset and length of each layer in the archive, the lowest first.
     layers: Vec<(u64, u64)>,
+    /// The names under which the image was saved.
+    pub(super) names: Vec<String>,
 }
 
 /// An image in `manifest.json`.
@@ -27,6 +29,7 @@ pub(super) struct ImageArchive<'a> {
 #[serde(rename_all = "PascalCase")]
 struct Listed {
     layers: Vec<PathBuf>,
+    repo_tags: Option<Vec<String>>,
 }
 
 /// An entry in an in-memory file tree. For a regular file, `T` identifies where its content is in the archive.
@@ -72,7 +75,8 @@ impl<'a> ImageArchive<'a> {
             };
             find(&members, layer).ok_or_else(lacking)
         };
-        Ok(Some(Self { path, layers: image.layers.iter().map(place).collect::<Result<_, _>>()? }))
+        let names = image.repo_tags.clone().unwrap_or_default();
+        Ok(Some(Self { path, names, layers: image.layers.iter().map(place).collect::<Result<_, _>>()? }))
     }
 
     /// Copies the image's file `inner` to `target`. If it is missing and its name contains `version`, the only file

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::Url;
+use super::without_credentials;
 use model::{Digest, Format, LaterFormat};
 
 use model::diagnostic::{Diagnostics, Document, Explain, Explanation, Source};
@@ -120,7 +120,7 @@ impl Lock {
             _ => Document::read_whole::<Stored>(source)?.files,
         };
         // Earlier versions of the tool recorded URLs with their credentials.
-        Ok(Self { files: files.into_iter().map(|(url, file)| (Url::new(&url).to_string(), file)).collect() })
+        Ok(Self { files: files.into_iter().map(|(url, file)| (without_credentials(&url), file)).collect() })
     }
 
     /// Returns the lock file's record for `url`, if there is one.
@@ -202,10 +202,10 @@ mod tests {
 
     #[test]
     fn a_record_with_credentials_is_kept_without_them() {
-        let text =
-            format!("[\"https://ci:secret@a.example/x\"]\nsha256 = \"{}\"\nsize = 3\n", Digest::of("old"));
+        let url = "https://ci:secret@a.example/x?token=secret";
+        let text = format!("[\"{url}\"]\nsha256 = \"{}\"\nsize = 3\n", Digest::of("old"));
         let lock = Lock::parse(&Source::new("sources.lock", text)).unwrap();
-        assert_eq!(lock.get("https://a.example/x"), Some(seen("old")));
+        assert_eq!(lock.get(&crate::sources::Url::parse(url).unwrap()), Some(seen("old")));
         assert!(!lock.text().contains("secret"));
     }
 

@@ -45,4 +45,4 @@ pub(crate) use obtain::{programs, replacement, unpinned};
 pub use record::{NewRecord, Recorded, record};
 pub use retry::Retry;
 pub use source::{Source, SourceRequest, is_file_name};
-pub use url::Url;
+pub use url::{Url, without_credentials};

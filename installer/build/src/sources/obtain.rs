@@ -142,7 +142,8 @@ pub fn given_file(
     let (Some(path), Some(file)) = (path, wanted.source.file()) else { return Ok(None) };
     let metadata =
         fs_err::metadata(&path).map_err(|source| SourceError::io(format!("reading {path}"), source))?;
-    files::reject_web_page(wanted, &file, &path, path.as_str())?;
+    files::require_archive(wanted, &file, &path, path.as_str())?;
+    wanted.source.image().iter().try_for_each(|image| image.check_name(wanted, &path))?;
     let from = Some(LockOrigin::Operator);
     Ok(Some((
         given_key(&file),

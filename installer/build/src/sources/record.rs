@@ -10,7 +10,8 @@ use model::diagnostic::Explanation;
 /// The result of [`record`].
 #[derive(Debug, Default)]
 pub struct Recorded {
-    /// The number of sources that need a lock file record, because they have no published checksum.
+    /// The number of sources that need a lock file record, because they have no published checksum, or are
+    /// supplied files.
     pub sources: usize,
     /// How many of the sources counted in `sources` could not be recorded. A source fails if it cannot be obtained, or
     /// if it would have to be downloaded from another machine without TLS.
@@ -52,7 +53,14 @@ pub fn record(
     let is_given = |source: &SourceRequest<'_>| options.overrides.contains_key(source.name);
     let (mut trusted, mut recorded) = (Vec::new(), Recorded::default());
     for source in wanted {
-        let Some(url) = source.source.lock_key() else { continue };
+        let Some(url) = source.source.lock_key() else {
+            // A supplied file needs no record if the release pins it, but it must match.
+            if is_given(source) && matches!(source.source, Source::Download { .. }) {
+                recorded.sources += 1;
+                trusted.push(source.clone());
+            }
+            continue;
+        };
         recorded.sources += 1;
         if is_given(source) || is_secure_url(&url) || matches!(source.source, Source::Image { .. }) {
             trusted.push(source.clone());

@@ -18,6 +18,10 @@ use model::diagnostic::Explanation;
 /// The environment variables that skopeo needs to find the user's credentials and temporary directory.
 const KEPT: [&str; 4] = ["HOME", "REGISTRY_AUTH_FILE", "TMPDIR", "XDG_RUNTIME_DIR"];
 
+/// The names of the HTTP statuses and registry errors that another attempt would get again. skopeo's exit status does
+/// not distinguish them.
+const FINAL: [&str; 5] = ["unauthorized", "forbidden", "proxy authentication", "denied", "manifest unknown"];
+
 /// Pulls `image` into the file `archive`, and returns the digest of the image manifest. If `pinned` holds a manifest
 /// digest, that manifest is pulled, even if the image's tag now points to another one.
 pub(super) fn pull(
@@ -84,9 +88,8 @@ fn run(
         return Ok(());
     }
     let reason = reason(&last);
-    Err(context
-        .wanted
-        .unreachable(format!("{image}: {reason}"), Retry::of_message(&reason).and(Some(paused))))
+    let is_final = FINAL.iter().any(|code| reason.to_lowercase().contains(code));
+    Err(context.wanted.unreachable(format!("{image}: {reason}"), (!is_final).then_some(paused)))
 }
 
 /// Returns a skopeo command with a timeout and a file size limit. The command runs in `directory` so that plain file

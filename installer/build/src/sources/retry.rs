@@ -13,62 +13,6 @@ const TOTAL: Duration = Duration::from_secs(30);
 /// The longest `Retry-After` that is followed.
 const LONGEST: Duration = Duration::from_secs(60);
 
-/// Parts of the messages of git, curl, skopeo and ureq, in lower case, that precede an HTTP status.
-const STATUS: [&str; 9] = [
-    "returned error: ",
-    "rpc failed; http ",
-    "http code ",
-    "tunnel failed, response ",
-    "proxy server responded ",
-    "http status: ",
-    "statuscode: ",
-    "status code from registry ",
-    "status code ",
-];
-
-/// Causes that another attempt would meet again, although the message may also report a closed connection. A timeout
-/// has been waited for already.
-const PERMANENT: [&str; 10] = [
-    "could not resolve",
-    "lookup ",
-    "certificate",
-    "does not appear to be",
-    "permission denied",
-    "host key verification",
-    "file too large",
-    "no space left",
-    "too slow",
-    "timed out",
-];
-
-/// A refused or cut connection, or a busy server whose status is given in words.
-const TEMPORARY: [&str; 24] = [
-    "connection refused",
-    "couldn't connect to server",
-    "could not connect to server",
-    "connection reset",
-    "broken pipe",
-    "empty reply",
-    "did not respond",
-    "transfer closed",
-    "still expected",
-    "bytes missing",
-    " eof",
-    "hung up unexpectedly",
-    "unexpected disconnect",
-    "could not read from remote",
-    "not closed cleanly",
-    "stream error",
-    "non-properly terminated",
-    "error in the pull function",
-    "ssl_error_syscall",
-    "too many requests",
-    "toomanyrequests",
-    "bad gateway",
-    "service unavailable",
-    "gateway timeout",
-];
-
 /// Marks a failure as temporary.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Retry {
@@ -81,18 +25,6 @@ pub struct Retry {
 impl Retry {
     pub(super) fn of_status(status: u16) -> Option<Self> {
         matches!(status, 429 | 500..=599).then(Self::default)
-    }
-
-    /// Classifies the error message of another program or a library.
-    pub(super) fn of_message(message: &str) -> Option<Self> {
-        let words = message.split_whitespace().filter(|word| !word.contains("://"));
-        let text = words.collect::<Vec<_>>().join(" ").to_lowercase();
-        let status = STATUS.iter().find_map(|mark| text.split_once(mark)?.1.get(..3)?.parse().ok());
-        let has = |marks: &[&str]| marks.iter().any(|mark| text.contains(mark));
-        match status {
-            Some(status @ 400..) => Self::of_status(status),
-            _ => (has(&TEMPORARY) && !has(&PERMANENT)).then(Self::default),
-        }
     }
 
     /// Adds the value of a `Retry-After` header: seconds, or a date.
@@ -197,39 +129,10 @@ mod tests {
     }
 
     #[test]
-    fn messages_are_classified() {
-        for temporary in [
-            "fatal: unable to access 'http://h/certificate/': The requested URL returned error: 503",
-            "Failed to connect to 127.0.0.1 port 1 after 0 ms: Couldn't connect to server",
-            "fatal: unable to connect to 127.0.0.1:\n127.0.0.1[0: 127.0.0.1]: errno=Connection refused",
-            "transfer closed with 996 bytes remaining to read",
-            "CONNECT tunnel failed, response 502",
-            "reading manifest 1 in h/n: StatusCode: 429, ",
-            "reading manifest 1 in h/n: received unexpected HTTP status: 500 Internal Server Error",
-            "Get \"http://h/v2/n/manifests/1\": EOF",
-        ] {
-            assert!(Retry::of_message(temporary).is_some(), "{temporary}");
-        }
-        for permanent in [
-            "fatal: Authentication failed for 'http://h/n/'",
-            "error: RPC failed; HTTP 403 curl 22\nfatal: the remote end hung up unexpectedly",
-            "fatal: repository 'http://h/n/' not found",
-            "Could not resolve host: x.invalid",
-            "fatal: '/n' does not appear to be a git repository\nfatal: Could not read from remote repository.",
-            "dial tcp: lookup x.invalid on 127.0.0.1:53: read: connection refused",
-            "reading manifest 1 in h/n: StatusCode: 404, ",
-            "unauthorized: authentication required",
-        ] {
-            assert_eq!(Retry::of_message(permanent), None, "{permanent}");
-        }
-    }
-
-    #[test]
     fn fuzz_failures() {
-        let examples: [&[u8]; 2] = [b"returned error: 503 EOF", b"Fri, 01 Jan 2100 00:00:00 GMT"];
+        let examples: [&[u8]; 2] = [b"20", b"Fri, 01 Jan 2100 00:00:00 GMT"];
         testkit::fuzz::feed("failed downloads", &examples, |input| {
             let text = String::from_utf8_lossy(input);
-            Retry::of_message(&text);
             let waited: u64 = attempts(&[Some(&*text)]).iter().map(|(_, pause)| pause).sum();
             assert!(waited <= (TOTAL + LONGEST).as_secs());
         });

@@ -158,6 +158,14 @@ impl Source {
             Self::Git { url, .. } if url.starts_with('-') => {
                 wrong("url", format!("{url:?} is not a valid URL"), "use the URL of a git repository");
             }
+            Self::Git { url, .. } if url.has_query() => {
+                let message = "the URL has a query, which git would show to all users of this machine";
+                wrong(
+                    "url",
+                    message.to_owned(),
+                    "put a token before the host: `https://USER:TOKEN@HOST/PATH`",
+                );
+            }
             Self::Git { exclude, exclude_with, .. }
                 if !exclude.iter().chain(exclude_with.values().flatten()).all(is_inside) =>
             {
@@ -166,7 +174,8 @@ impl Source {
                 wrong(key, message, "use paths relative to the repository root, without `..`");
             }
             Self::Download { url, .. } if !["http://", "https://"].iter().any(|s| url.starts_with(s)) => {
-                let message = format!("{url:?} is not a valid download URL");
+                // Without a scheme, credentials are not recognised, so the text is not quoted.
+                let message = "this is not a valid download URL".to_owned();
                 wrong("url", message, "use an `https://` URL; for a local file, pass --source");
             }
             Self::Download { url, file, .. } if !is_file_name(file_name(url, file.as_deref())) => {
@@ -267,10 +276,14 @@ impl SourceRequest<'_> {
         SourceError::Unavailable { package, name, problem: problem.into() }
     }
 
-    /// The error for a failed download. `retry` is set if the failure is temporary.
+    /// The error for a failed download. `retry` is set if the failure may be temporary, which a rejected certificate is
+    /// not.
     pub(super) fn unreachable(&self, message: String, retry: Option<Retry>) -> SourceError {
         let (package, name) = (self.package.clone(), self.name.to_owned());
-        let help = retry.map_or_else(|| trust::help(&message), Retry::help);
+        let (help, retry) = match trust::help(&message) {
+            Some(help) => (Some(help), None),
+            None => (retry.and_then(Retry::help), retry),
+        };
         SourceError::Unreachable { package, name, problem: Explanation { help, ..message.into() }, retry }
     }
 }

@@ -23,7 +23,7 @@ pub(super) fn bundle() -> Option<Vec<u8>> {
 
 /// Help for a failed download, if `message` reports a rejected certificate.
 pub(super) fn help(message: &str) -> Option<String> {
-    if !message.to_lowercase().contains("certificate") {
+    if !message.to_lowercase().split(' ').any(|word| word.contains("certificate") && !word.contains('/')) {
         return None;
     }
     Some(match file().map(|file| (fs_err::read(&file), file)) {

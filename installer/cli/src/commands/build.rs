@@ -104,11 +104,9 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
             }
         })?;
     // If the release file cannot be loaded, ignore the error here, because the build reports it later.
-    let release = Release::load(&data, &selection.release).ok();
-    crate::support::diagnostics::show_notes(release.iter().flat_map(|release| release.notes.iter()));
-    if let Some(mut release) = release
+    if let Ok(release) = Release::load(&data, &selection.release)
         && !args.check
-        && release.choose_versions(&selection.packages, &sources, &args.out).is_ok()
+        && args.explain.is_empty()
         && let Ok(wanted) = release.sources(&release.requested(&selection.packages, &sources).0)
     {
         args.sources.lock_given_files(common, &wanted, &mut sources)?;
@@ -160,7 +158,6 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
 
 fn totals(shown: &Shown, summary: Option<&Summary>, started: Instant) -> line::Summary {
     let built = summary.map_or(0, |summary| summary.built);
-    let (errors, warnings) = shown.lint();
     line::Summary {
         changes: built,
         packages: Some(PackageTotals {
@@ -169,7 +166,7 @@ fn totals(shown: &Shown, summary: Option<&Summary>, started: Instant) -> line::S
             failed: shown.failed(),
             different: summary.map_or(0, |summary| summary.different),
         }),
-        lint: Some(LintTotals { errors, warnings }),
+        lint: shown.lint(),
         directory: summary.map(|summary| summary.directory.to_string()),
         ..line::Summary::without_hosts("build", started)
     }
@@ -189,7 +186,7 @@ fn failure(error: BuildError) -> Failure {
     Failure::new(exit, error)
 }
 
-fn show_summary(summary: &Summary, lint: (usize, usize), started: Instant) {
+fn show_summary(summary: &Summary, lint: Option<LintTotals>, started: Instant) {
     let Summary { release, distro, directory, built, unchanged, different, missing } = summary;
     let mut parts = vec![format!("{built} built"), format!("{unchanged} unchanged")];
     if *different > 0 {
@@ -203,8 +200,8 @@ fn show_summary(summary: &Summary, lint: (usize, usize), started: Instant) {
     for (package, reason) in missing {
         eprintln!("{}   {package}: {reason}", "skipped".red());
     }
-    if lint.0 > 0 {
-        parts.push(format!("{} rpmlint errors", lint.0));
+    if let Some(LintTotals { errors: errors @ 1.., .. }) = lint {
+        parts.push(format!("{errors} rpmlint errors"));
     }
     eprintln!(
         "release {release} for {distro}: {}, in {:.1} s: {directory}",

@@ -1,4 +1,4 @@
-//! `init`: prints a commented inventory.
+//! `init`: prints an inventory with the keys that a user must decide.
 
 mod import;
 
@@ -7,7 +7,6 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{Common, Exit, Failure};
-use crate::support::dns_refresh;
 use config::roles::{Catalogue, HostKind};
 use data::Data;
 use data::template::{Shape, Template};
@@ -46,7 +45,7 @@ const LARGEST: u32 = 10_000;
 
 /// The path of the template that `init` renders. It is one of the tool's data files, so an administrator can override
 /// it.
-pub(super) const TEMPLATE: &str = "templates/inventory.toml";
+const TEMPLATE: &str = "templates/inventory.toml";
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     if let Some(master) = &args.import.import {
@@ -57,20 +56,6 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
-/// Renders the inventory that `init` prints by default, which has one master and two agents.
-pub(super) fn default_inventory(data: &Data) -> Result<String, Failure> {
-    inventory(
-        &Args {
-            masters: 1,
-            agents: 2,
-            containerizers: Vec::new(),
-            schema: String::new(),
-            import: Default::default(),
-        },
-        data,
-    )
-}
-
 /// The context of the template.
 #[derive(Serialize, JsonSchema)]
 struct Context<'a> {
@@ -78,10 +63,6 @@ struct Context<'a> {
     schema: &'a str,
     /// The selected containerizers.
     containerizers: Vec<&'a str>,
-    /// All containerizers that the role files define.
-    all_containerizers: Vec<&'a str>,
-    /// The seconds between the refreshes of Mesos-DNS that suit this number of hosts.
-    dns_refresh: usize,
     /// The groups of hosts.
     hosts: Vec<Hosts<'a>>,
 }
@@ -89,8 +70,6 @@ struct Context<'a> {
 /// A group of similar hosts, written as one table `[[hosts]]`.
 #[derive(Serialize, JsonSchema)]
 struct Hosts<'a> {
-    /// `masters` or `agents`.
-    kind: &'static str,
     /// The host name, or a range of names such as `agent-{1..10}` if the group has several hosts.
     name: String,
     /// The IP address, or a range of addresses if the group has several hosts.
@@ -106,13 +85,11 @@ fn inventory(args: &Args, data: &Data) -> Result<String, Failure> {
     let asked =
         |name: &&ContainerizerName| args.containerizers.is_empty() || args.containerizers.contains(name);
     let mut next = FIRST_ADDRESS;
-    let mut hosts = groups("master", args.masters, &mut next, "masters", roles.layout(HostKind::Masters));
-    hosts.extend(groups("agent", args.agents, &mut next, "agents", roles.layout(HostKind::Agents)));
+    let mut hosts = groups("master", args.masters, &mut next, roles.layout(HostKind::Masters));
+    hosts.extend(groups("agent", args.agents, &mut next, roles.layout(HostKind::Agents)));
     let context = Context {
         schema: &args.schema,
         containerizers: all.iter().copied().filter(asked).map(AsRef::as_ref).collect(),
-        all_containerizers: all.iter().map(|name| name.as_str()).collect(),
-        dns_refresh: dns_refresh::for_new_cluster(args.masters as usize, args.agents as usize),
         hosts,
     };
     let diagnostic = |diagnostic| Failure::usage(Diagnostics::from(diagnostic));
@@ -172,13 +149,7 @@ const FIRST_ADDRESS: u32 = u32::from_be_bytes([172, 24, 197, 101]);
 
 /// Generates `count` hosts named `NAME-1`, `NAME-2` and so on, with consecutive addresses starting at `next`. A new
 /// group begins whenever the 254 addresses of a /24 network are used up.
-fn groups<'a>(
-    name: &str,
-    count: u32,
-    next: &mut u32,
-    kind: &'static str,
-    roles: Vec<&'a RoleName>,
-) -> Vec<Hosts<'a>> {
+fn groups<'a>(name: &str, count: u32, next: &mut u32, roles: Vec<&'a RoleName>) -> Vec<Hosts<'a>> {
     let mut groups = Vec::new();
     let mut first = 1;
     while first <= count {
@@ -188,7 +159,6 @@ fn groups<'a>(
         let range =
             |from: u32, to: u32| if from == to { from.to_string() } else { format!("{{{from}..{to}}}") };
         groups.push(Hosts {
-            kind,
             name: format!("{name}-{}", range(first, last)),
             address: format!("{a}.{b}.{c}.{}", range(u32::from(start), end)),
             roles: roles.iter().map(|role| role.as_str()).collect(),
@@ -232,41 +202,14 @@ mod tests {
     }
 
     #[test]
-    fn the_refresh_interval_is_the_shortest_that_validate_accepts() {
-        let data = Data::built_in();
-        let warns = |text: &str| dns_refresh::warning(&testkit::fixtures::resolve(text, &data).0).is_some();
-        for (masters, agents, seconds) in [(1, 0, 1), (3, 198, 1), (3, 199, 2), (5, 500, 7), (1, 2000, 101)] {
-            let args = Args {
-                masters,
-                agents,
-                containerizers: Vec::new(),
-                schema: String::new(),
-                import: Default::default(),
-            };
-            let text = inventory(&args, &data).unwrap();
-            let setting = |seconds: u32| format!("mesos_dns_refresh = \"{seconds}s\"");
-            assert!(text.contains(&setting(seconds)) && !warns(&text), "{agents}");
-            assert!(
-                seconds == 1 || warns(&text.replace(&setting(seconds), &setting(seconds - 1))),
-                "{agents}"
-            );
-        }
-    }
-
-    #[test]
-    fn the_example_is_what_init_prints() {
+    fn the_inventory_is_short() {
         let args = Args {
-            masters: 1,
-            agents: 2,
+            masters: 3,
+            agents: 100,
             containerizers: Vec::new(),
-            schema: "docs/reference/inventory.schema.json".to_owned(),
+            schema: String::new(),
             import: Default::default(),
         };
-        let example = include_str!("../../../../inventory.example.toml");
-        assert_eq!(
-            example,
-            inventory(&args, &Data::built_in()).unwrap(),
-            "write the output of `calico-mesos-install init --schema docs/reference/inventory.schema.json` to the example"
-        );
+        assert!(inventory(&args, &Data::built_in()).unwrap().lines().count() <= 25);
     }
 }

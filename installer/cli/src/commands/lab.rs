@@ -7,12 +7,12 @@ use camino::{Utf8Path, Utf8PathBuf};
 use clap::{Subcommand, ValueHint};
 use ipnet::Ipv4Net;
 
-use super::{Common, Exit, Failure, init};
+use super::{Common, Exit, Failure};
 use crate::line::{Answer, LabState, Summary};
 use crate::report::{eprintln, json_line, println, show_table, show_verbatim};
 use crate::support::{cache, examples};
 use config::roles::{Catalogue, HostKind};
-use deploy::event::{Outcome, Totals};
+use deploy::event::Totals;
 use lab::{self, Contents, HostStatus, Kind, LabEvent, Systemd};
 use model::diagnostic::{Explanation, suggestion};
 
@@ -100,10 +100,6 @@ struct Up {
     /// repeated
     #[arg(long = "var", value_name = "NAME=VALUE", value_parser = variable)]
     vars: Vec<(String, String)>,
-    /// Use the settings that `init` prints for a new lab's inventory: secrets, TLS, all containerizers, roles and
-    /// variables
-    #[arg(long)]
-    like_init: bool,
     /// Only check that the hosts can be created, and print their inventory unless --json is given
     #[arg(long)]
     dry_run: bool,
@@ -243,8 +239,7 @@ fn mend(output: &Output, Hosts { dir, name }: &Hosts) -> Result<Counts, lab::Err
 }
 
 /// Returns the settings to write into the inventory of a new lab. Masters and agents get the default roles that the
-/// role files define for them. Without `--like-init`, agents get only one containerizer: the first one in the role
-/// files.
+/// role files define for them, and agents get all containerizers.
 fn contents(common: &Common, args: &Up) -> Result<Contents, Failure> {
     let (data, release) = (common.data()?, args.release.as_str());
     let releases = || data.stems("specs/releases", ".toml");
@@ -254,40 +249,14 @@ fn contents(common: &Common, args: &Up) -> Result<Contents, Failure> {
     }
     let roles = Catalogue::load(&data).map_err(Failure::usage)?;
     let names = |hosts| roles.layout(hosts).into_iter().cloned().collect();
-    let containerizer = roles.containerizers().next().map(|first| first.name.value.clone());
-    let containerizer = containerizer.ok_or_else(|| {
-        Failure::usage(Explanation::new(
-            "no role defines a containerizer",
-            "add `[[containerizers]]` to a role file",
-        ))
-    })?;
-    let contents = Contents {
+    Ok(Contents {
         release: release.to_owned(),
         packages: "dist".into(),
-        containerizers: vec![containerizer],
-        tables: Default::default(),
+        containerizers: roles.containerizers().map(|known| known.name.value.clone()).collect(),
+        is_in_ci: crate::support::is_in_ci(),
         vars: args.vars.iter().cloned().collect(),
         masters: names(HostKind::Masters),
         agents: names(HostKind::Agents),
-    };
-    let with_init = with_settings_of_init(contents.clone(), &data);
-    if args.like_init {
-        return with_init;
-    }
-    // Hosts that join a lab with the settings of `init` get its roles too.
-    let existing = fs_err::read_to_string(args.dir.dir.join("inventory.toml")).unwrap_or_default();
-    Ok(match with_init {
-        Ok(offered) => contents.with_roles_in_use(&offered, &existing),
-        Err(_) => contents,
-    })
-}
-
-fn with_settings_of_init(contents: Contents, data: &data::Data) -> Result<Contents, Failure> {
-    contents.with_settings_of(&init::default_inventory(data)?).map_err(|error| {
-        Failure::usage(Explanation::new(
-            format!("cannot parse the inventory that `init` prints: {error}").trim_end(),
-            format!("fix {}", init::TEMPLATE),
-        ))
     })
 }
 
@@ -352,9 +321,6 @@ fn status(output: &Output, dir: &Utf8Path) -> Result<Counts, lab::Error> {
                 name: &host.name,
                 state: state(host),
                 changed: false,
-                outcome: Outcome::Unchanged,
-                changes: 0,
-                error: None,
                 address: Some(host.address.into()),
                 role: Some(host.role.as_str()),
                 systemd: host.systemd.as_ref().map(|systemd| systemd.state.as_str()),
@@ -438,19 +404,7 @@ impl Output {
     fn json_host(&self, name: &str, state: LabState, changed: bool) {
         if self.json {
             let (address, role, systemd) = (None, None, None);
-            let outcome = if changed { Outcome::Changed } else { Outcome::Unchanged };
-            json_line(Answer::LabHost {
-                name,
-                state,
-                changed,
-                outcome,
-                changes: changed.into(),
-                error: None,
-                address,
-                role,
-                systemd,
-                failed_units: &[],
-            });
+            json_line(Answer::LabHost { name, state, changed, address, role, systemd, failed_units: &[] });
         }
     }
 

@@ -45,12 +45,12 @@ fn after_help() -> String {
 
 const EXAMPLES: &str = "\
 Examples:
-  calico-mesos-install lab up --masters 1 --agents 2
-  calico-mesos-install build --release lab --out dist
-  calico-mesos-install plan .lab/inventory.toml
-  calico-mesos-install apply .lab/inventory.toml --yes
-  calico-mesos-install apply .lab/inventory.toml --limit '@agent,!agent-1'
-  calico-mesos-install verify .lab/inventory.toml";
+  calico-mesos-install init > inventory.toml
+  calico-mesos-install validate inventory.toml
+  calico-mesos-install build --inventory inventory.toml --out dist
+  calico-mesos-install plan inventory.toml
+  calico-mesos-install apply inventory.toml
+  calico-mesos-install verify inventory.toml";
 
 /// The command line. The description in `--help` is taken from `Cargo.toml`.
 #[derive(Debug, Parser)]

@@ -1,5 +1,6 @@
 //! `render`: writes every host's rendered files to a directory.
 
+use std::collections::BTreeSet;
 use std::io::Write as _;
 use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
 use std::time::Instant;
@@ -63,7 +64,8 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         loaded.hosts.iter_mut().for_each(|host| host.set_keys(&keys));
     }
     write(&loaded.hosts, &args.out).map_err(Failure::usage)?;
-    if let Some(secrets) = loaded.inventory.access.secrets.as_ref().filter(|secrets| !secrets.exists()) {
+    let secrets = loaded.cluster.secrets_file.as_ref().filter(|_| loaded.cluster.uses_secrets());
+    if let Some(secrets) = secrets.filter(|secrets| !secrets.exists()) {
         eprintln!(
             "{} credentials and the settings that use them are not rendered until `plan` or `apply` \
              creates {secrets}",
@@ -131,6 +133,11 @@ fn is_there(out: &Utf8Path) -> Result<bool, Error> {
 
 fn write_all(hosts: &[DesiredHost], directory: &Utf8Path) -> io::Result<()> {
     fs_err::write(directory.join(MARK), MARK_TEXT)?;
+    let secret = hosts.iter().flat_map(|host| &host.files).filter(|(_, file)| file.secret);
+    for path in BTreeSet::from_iter(secret.map(|(path, _)| path)) {
+        let pattern = local::git_pattern(path.as_str().trim_start_matches('/'));
+        local::ignore_in_git(directory, &format!("/*{pattern}"))?;
+    }
     for host in hosts {
         let root = directory.join(host.host.as_str());
         fs_err::create_dir_all(&root)?;
@@ -211,6 +218,7 @@ mod tests {
             holds_packages: true,
             scripts: Default::default(),
             keys: Vec::new(),
+            kept_settings: Vec::new(),
             mirrors: None,
             mirrored: BTreeSet::new(),
             data: Vec::new(),

@@ -95,6 +95,7 @@ fn show(run: &Run) {
 }
 
 fn read(file: &Utf8PathBuf) -> Result<Run, Failure> {
-    let text = model::text::decode(&fs_err::read(file).map_err(Failure::usage)?);
+    let text =
+        model::text::decode(file, &fs_err::read(file).map_err(Failure::usage)?).map_err(Failure::usage)?;
     Run::read(&text).map_err(|error| Failure::usage(error.explanation().prefixed(format!("{file}: "))))
 }

@@ -10,7 +10,7 @@ use crate::line::{Answer, Summary};
 use crate::report::{Paint as _, Transfers, eprintln, json_line, println, show_verbatim};
 use crate::support::selection::Selection;
 use crate::support::source_args::SourceArgs;
-use build::sources::{self, LockOrigin, NewRecord, Options, Source, SourceRequest};
+use build::sources::{self, Lock, LockOrigin, NewRecord, Options, Source, SourceRequest};
 use build::{Distro, Release, os_release};
 use data::Data;
 use model::diagnostic::Explain as _;
@@ -117,19 +117,16 @@ struct Chosen {
 impl Chosen {
     fn load(common: &Common, which: &Which) -> Result<Self, Failure> {
         let data = common.data()?;
-        let Selection { release, packages, repo } =
+        let Selection { release, packages } =
             Selection::new(&data, which.inventory.as_deref(), which.release.as_deref(), &which.packages)?;
-        let mut release = Release::load(&data, &release).map_err(Failure::usage)?;
-        crate::support::diagnostics::show_notes(release.notes.iter());
+        let release = Release::load(&data, &release).map_err(Failure::usage)?;
         let distro = match &which.distro {
             Some(name) => Distro::load(&data, name),
             None => os_release().and_then(|text| Distro::recognise(&data, &text)),
         };
         let options = which.sources.options(common, &data)?;
-        let repo = repo.unwrap_or_else(|| "dist".into());
-        let notes = release.choose_versions(&packages, &options, &repo).map_err(Failure::usage)?;
         let release = release.on(&distro.map_err(Failure::usage)?);
-        for message in notes.into_iter().chain(release.replaced_files(&packages, &options)) {
+        for message in release.replaced_files(&packages, &options) {
             eprintln!("{} {message}", "note:".cyan());
         }
         release.check_overrides(&options).map_err(Failure::usage)?;
@@ -278,16 +275,14 @@ fn lock(common: &Common, args: &Fetch, started: Instant) -> Result<Exit, Failure
         chosen.wanted(&if chosen.options.offline { chosen.requested() } else { chosen.packages.clone() })?;
     let wanted: Vec<_> = wanted.into_iter().map(|(source, _)| source).collect();
     let file = args.which.sources.lock_file(common);
-    let mut own = args.which.sources.own_lock(common)?;
+    let mut new = Lock::default();
     let transfers = Transfers::new(common.json);
     let observe = |event| transfers.event(&event);
     let recorded =
-        sources::record(&chosen.data, &wanted, &chosen.options, args.jobs.into(), &mut own, &observe)
+        sources::record(&chosen.data, &wanted, &chosen.options, args.jobs.into(), &mut new, &observe)
             .map_err(Failure::usage)?;
     drop(transfers);
-    if !recorded.new.is_empty() {
-        args.which.sources.write_lock(common, &own)?;
-    }
+    args.which.sources.add_to_lock(common, &new)?;
     if common.json {
         let summary = Summary::without_hosts("sources lock", started);
         json_line(&Summary { sources: Some(recorded.sources), failed: Some(recorded.failed), ..summary });
@@ -309,10 +304,11 @@ fn verify(common: &Common, which: &Which, started: Instant) -> Result<Exit, Fail
     let mut chosen = Chosen::load(common, which)?;
     chosen.options.offline = true;
     let wanted = chosen.wanted(&chosen.requested())?;
-    let mut wrong = 0;
+    let (mut wrong, mut to_fetch) = (0, 0);
     for (source, _) in &wanted {
         let problem = sources::verify(&chosen.data, source, &chosen.options).err();
         wrong += usize::from(problem.is_some());
+        to_fetch += usize::from(problem.is_some() && !chosen.options.overrides.contains_key(source.name));
         let help = problem.as_ref().and_then(|error| error.explanation().all_help());
         let problem = problem.map(|error| error.explanation().to_string());
         if common.json {
@@ -325,9 +321,9 @@ fn verify(common: &Common, which: &Which, started: Instant) -> Result<Exit, Fail
     if common.json {
         let summary = Summary::without_hosts("sources verify", started);
         json_line(&Summary { sources: Some(wanted.len()), failed: Some(wrong), ..summary });
-    } else if wrong > 0 {
+    } else if to_fetch > 0 {
         println!(
-            "{wrong} of {} sources are missing or failed verification; to fetch them, run: \
+            "{to_fetch} of {} sources are missing or failed verification; to fetch them, run: \
              calico-mesos-install sources fetch {}",
             wanted.len(),
             which.repeated(&chosen.options)

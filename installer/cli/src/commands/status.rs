@@ -230,10 +230,5 @@ fn report(name: &HostName, status: &Result<HostStatus, Explanation>) -> HostRepo
         Ok(HostStatus { services, drift: Err(error) }) => (services.clone(), 0, Some(error)),
         Err(error) => (Vec::new(), 0, Some(error)),
     };
-    let drift = Some(error.is_none().then_some(changes).into());
-    HostReport {
-        drift,
-        services: Some(services),
-        ..HostReport::new(name.clone(), outcome(status), changes, error)
-    }
+    HostReport { services: Some(services), ..HostReport::new(name.clone(), outcome(status), changes, error) }
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-use super::{Common, Exit, Failure, init};
+use super::{Common, Exit, Failure};
 use crate::line::Summary;
 use crate::report::{
     Format, Paint as _, eprintln, json_line, print, println, show_findings, show_paragraphs, show_summary,
@@ -12,7 +12,7 @@ use crate::report::{
 use crate::support::checks::CheckArgs;
 use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
-use crate::support::{defaults, diagnostics, dns_refresh, doubts, finish, load};
+use crate::support::{diagnostics, dns_refresh, doubts, finish, load};
 use config::resolve::{Cluster, ClusterHost, unchecked_settings};
 use data::compatibility;
 use deploy::event::{Event, HostReport};
@@ -91,11 +91,6 @@ fn check(common: &Common, args: &Args) -> Result<Result<load::Loaded, Diagnostic
         })),
     }
     notes.iter().for_each(|note| eprintln!("{} {note}", "note:".cyan()));
-    if let Some(note) =
-        init::default_inventory(&data).ok().and_then(|printed| defaults::note(&printed, cluster))
-    {
-        eprintln!("{} {note}", "note:".cyan());
-    }
     super::policy::warn(&cluster.policy);
     warn_of_provided_builds(cluster);
     warn_of_detected_resources(cluster);

@@ -7,6 +7,7 @@ use camino::Utf8Path;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use crate::escape::escape;
+use crate::line::LintTotals;
 use crate::report::{Bars, Format, Log, Paint as _, json_line};
 use build::{BuildError, BuildEvent, Difference, Progress, Reason};
 use model::PackageName;
@@ -63,13 +64,17 @@ impl Shown {
         self.told.iter().filter(failed).count()
     }
 
-    /// Returns the number of rpmlint errors and the number of rpmlint warnings, summed over all built packages.
-    pub(crate) fn lint(&self) -> (usize, usize) {
-        let found = self.told.iter().filter_map(|event| match event {
-            BuildEvent::PackageBuilt { lint, .. } => *lint,
-            _ => None,
-        });
-        found.fold((0, 0), |(errors, warnings), lint| (errors + lint.errors, warnings + lint.warnings))
+    /// Sums rpmlint's findings over all built packages; `None` if there are none, or if one was not checked.
+    pub(crate) fn lint(&self) -> Option<LintTotals> {
+        let mut totals: Option<LintTotals> = None;
+        for event in &self.told {
+            if let BuildEvent::PackageBuilt { lint, .. } = event {
+                let (lint, totals) = (lint.as_ref()?, totals.get_or_insert_default());
+                totals.errors += lint.errors;
+                totals.warnings += lint.warnings;
+            }
+        }
+        totals
     }
 
     pub(crate) fn event(&mut self, event: BuildEvent) {

@@ -7,10 +7,6 @@ use config::roles::Catalogue;
 use model::diagnostic::{Explanation, suggestion};
 use planner::checks;
 
-/// The names of checks that existed in earlier releases of the tool. `--skip-check` still accepts these names, because
-/// existing scripts may pass them.
-const FORMER: [&str; 1] = ["task-routes"];
-
 /// Options of the commands that run checks.
 #[derive(Debug, clap::Args)]
 pub(crate) struct CheckArgs {
@@ -28,7 +24,7 @@ impl CheckArgs {
     pub(crate) fn skipped(&self, roles: &Catalogue) -> Result<BTreeSet<&str>, Failure> {
         let checks = checks::all(roles);
         let known: Vec<&str> = checks.iter().map(|check| check.name.as_str()).collect();
-        require_known(self.skip.iter().filter(|name| !FORMER.contains(&name.as_str())), &known)?;
+        require_known(&self.skip, &known)?;
         Ok(self.skip.iter().map(String::as_str).collect())
     }
 }
@@ -41,16 +37,4 @@ pub(super) fn require_known<'a>(
     let Some(unknown) = names.into_iter().find(|name| !known.contains(&name.as_str())) else { return Ok(()) };
     let help = suggestion(unknown, "checks", known.iter().copied());
     Err(Failure::usage(Explanation::new(format!("unknown check `{unknown}`"), help)))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_check_of_an_earlier_release_can_be_skipped() {
-        let roles = Catalogue::load(&data::Data::built_in()).unwrap();
-        let is_known = |name: &str| CheckArgs { skip: vec![name.to_owned()] }.skipped(&roles).is_ok();
-        assert!(is_known("task-routes") && !is_known("task-route"));
-    }
 }

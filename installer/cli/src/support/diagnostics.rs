@@ -29,7 +29,7 @@ pub(crate) fn show(diagnostics: &Diagnostics) {
     let plain =
         !std::io::stderr().is_terminal() || std::env::var_os("NO_COLOR").is_some_and(|set| !set.is_empty());
     for (number, (diagnostic, others)) in grouped(diagnostics).into_iter().enumerate() {
-        if plain || number >= DRAWN {
+        if plain || number >= DRAWN || has_credentials(diagnostic.place.source().text()) {
             eprintln!("{diagnostic}");
         } else {
             eprint!("{}", drawn(diagnostic));
@@ -43,6 +43,11 @@ pub(crate) fn show(diagnostics: &Diagnostics) {
         "error:".red().bold(),
         quantity(diagnostics.len(), "error")
     );
+}
+
+/// Whether a snippet of `text` could show the credentials of a URL.
+fn has_credentials(text: &str) -> bool {
+    build::sources::without_credentials(text) != text
 }
 
 /// Groups similar diagnostics. Returns each diagnostic that is to be printed, paired with the similar ones that are
@@ -75,7 +80,7 @@ fn grouped(diagnostics: &Diagnostics) -> Vec<(&Diagnostic, Vec<&Diagnostic>)> {
     shown.into_values().collect()
 }
 
-/// Prints notes, such as deprecations, to standard error. They appear only once, even if a command loads its files
+/// Prints notes to standard error. They appear only once, even if a command loads its files
 /// twice.
 pub(crate) fn show_notes<'a>(notes: impl Iterator<Item = &'a Diagnostic>) {
     static SHOWN: Once = Once::new();

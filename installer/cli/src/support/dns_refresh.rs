@@ -1,24 +1,7 @@
-//! The shortest refresh interval at which Mesos-DNS does not keep the leading master busy.
-//!
-//! The load is the rate of requests times the size of the state, which grows with the number of agents. The limits are
-//! extrapolated from `bench/refresh`.
+//! Warns about a refresh interval at which Mesos-DNS keeps the leading master busy.
 
-use config::resolve::Cluster;
+use config::resolve::{Cluster, agents_at_one_second, shortest_dns_refresh};
 use model::diagnostic::Explanation;
-
-/// The most agents that can each fetch the master's state every second.
-const AGENTS_AT_ONE_SECOND: usize = 16;
-/// The same, with the role `state-copy`.
-const AGENTS_WITH_COPY: usize = 200;
-
-/// The interval in seconds for `init`, which gives every host a Mesos-DNS.
-pub(crate) fn for_new_cluster(masters: usize, agents: usize) -> usize {
-    shortest(masters + agents, agents, AGENTS_WITH_COPY)
-}
-
-fn shortest(servers: usize, agents: usize, limit: usize) -> usize {
-    (servers * agents).div_ceil(limit.pow(2)).max(1)
-}
 
 pub(crate) fn warning(cluster: &Cluster) -> Option<Explanation> {
     let servers = cluster.with_role("mesos-dns");
@@ -26,11 +9,9 @@ pub(crate) fn warning(cluster: &Cluster) -> Option<Explanation> {
         servers.filter_map(|host| host.vars.get("mesos_dns_refresh")?.as_u64()).collect();
     let rate: f64 = intervals.iter().map(|seconds| 1.0 / *seconds as f64).sum();
     let agents = cluster.with_role("mesos-agent").count();
-    let (limit, alternative) = match cluster.has("state-copy") {
-        true => (AGENTS_WITH_COPY, "and use marathon-lb"),
-        false => (AGENTS_AT_ONE_SECOND, "or give every master the role `state-copy`"),
-    };
-    let advised = shortest(intervals.len(), agents, limit);
+    let has_copy = cluster.has("state-copy");
+    let alternative = if has_copy { "and use marathon-lb" } else { "or give the masters `state-copy`" };
+    let (limit, advised) = (agents_at_one_second(has_copy), shortest_dns_refresh(&cluster.hosts));
     ((rate * agents as f64).round() > limit.pow(2) as f64).then(|| {
         Explanation::new(
             format!(
@@ -46,28 +27,35 @@ pub(crate) fn warning(cluster: &Cluster) -> Option<Explanation> {
 mod tests {
     use super::*;
 
-    fn advice(agents: usize, refresh: &str) -> Option<String> {
-        let last = std::net::Ipv4Addr::from_bits(u32::try_from(agents).unwrap()).octets();
+    fn cluster(agents: u32, vars: &str) -> Cluster {
+        let last = std::net::Ipv4Addr::from_bits(agents).octets();
         let inventory = format!(
             r#"
             cluster = {{ name = "t", release = "lab", containerizers = ["mesos"] }}
-            vars = {{ mesos_dns_refresh = "{refresh}" }}
+            vars = {{ {vars} }}
             hosts = [
-                {{ name = "m", address = "10.1.0.1", roles = ["zookeeper", "etcd", "mesos-master"] }},
-                {{ name = "a{{1..{agents}}}", address = "10.0.{{0.1..{}.{}}}", roles = ["agent", "task-dns"] }},
+                {{ name = "m", address = "10.1.0.1", roles = ["master"] }},
+                {{ name = "a{{1..{agents}}}", address = "10.0.{{0.1..{}.{}}}", roles = ["agent"] }},
             ]"#,
             last[2], last[3]
         );
         let (cluster, diagnostics) = testkit::fixtures::resolve(&inventory, &data::Data::built_in());
         assert!(diagnostics.is_empty(), "{diagnostics}");
-        warning(&cluster)?.help
+        cluster
     }
 
     #[test]
-    fn twice_the_agents_need_four_times_the_interval() {
-        assert_eq!(advice(AGENTS_AT_ONE_SECOND, "1s"), None);
-        assert!(advice(AGENTS_AT_ONE_SECOND + 1, "1s").unwrap().contains("\"2s\""));
-        assert!(advice(2 * AGENTS_AT_ONE_SECOND, "3s").unwrap().contains("\"4s\""));
-        assert_eq!(advice(2 * AGENTS_AT_ONE_SECOND, "4s"), None);
+    fn the_default_is_the_shortest_interval_without_a_warning() {
+        let without_copy = "state_copy = false,";
+        let sizes = [(199, "", 1), (200, "", 2), (500, "", 7), (15, without_copy, 1), (32, without_copy, 5)];
+        for (agents, vars, seconds) in sizes {
+            let by_default = cluster(agents, vars);
+            assert_eq!(*by_default.hosts[1].vars.get("mesos_dns_refresh").unwrap(), seconds, "{agents}");
+            assert!(warning(&by_default).is_none(), "{agents}");
+            if seconds > 1 {
+                let shorter = cluster(agents, &format!("{vars} mesos_dns_refresh = '{}s'", seconds - 1));
+                assert!(warning(&shorter).unwrap().help.unwrap().contains(&format!("\"{seconds}s\"")));
+            }
+        }
     }
 }

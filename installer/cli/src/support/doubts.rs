@@ -39,7 +39,7 @@ fn balancer_version(cluster: &Cluster) -> Option<Explanation> {
     })?;
     Some(Explanation::new(
         format!("the image {image} gets the package and the settings of marathon-lb 1.3"),
-        "set `marathon_lb_version = \"1.15\"`",
+        "remove `marathon_lb_version`",
     ))
 }
 
@@ -93,8 +93,8 @@ mod tests {
         assert_eq!(found(&format!("{agent} = '20m'")), [format!("raise `{marathon}` too")]);
         assert_eq!(found(&format!("{marathon} = '20m'")), [format!("raise `{agent}` too")]);
         let image = "marathon_lb_image = 'mesosphere/marathon-lb:v1.15.0'";
-        assert_eq!(found(image), ["set `marathon_lb_version = \"1.15\"`"]);
-        let all = format!("{agent} = '20m', {marathon} = '15m', {image}, marathon_lb_version = '1.15'");
+        assert_eq!(found(&format!("{image}, marathon_lb_version = '1.3'")), ["remove `marathon_lb_version`"]);
+        let all = format!("{agent} = '20m', {marathon} = '15m', {image}");
         for fine in ["", &all, &format!("{agent} = '1m'")] {
             assert!(found(fine).is_empty(), "{fine}");
         }

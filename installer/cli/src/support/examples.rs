@@ -17,7 +17,7 @@ Examples:
 
 The output is deterministic: compare two directories to see how an inventory
 change affects each host. It contains the cluster's secrets and private keys,
-so keep it out of version control.";
+which its .gitignore lists.";
 
 pub(crate) const BUILD: &str = "\
 Examples:

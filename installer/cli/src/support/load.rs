@@ -128,13 +128,12 @@ fn with(common: &Common, path: &Utf8Path, access: Access) -> Result<Result<Loade
     let inputs: String = inventory.sources().map(Source::text).collect();
     cluster.origin = Origin::current(Some(data.digest_with(&inputs)));
     cluster.copies = data.copies();
+    cluster.drafts.is_in_ci = super::is_in_ci();
     let diagnostics =
         tls::load(&inventory, &mut cluster, access, jiff::Timestamp::now()).map_err(Failure::usage)?;
     secrets::load(&inventory, &mut cluster, access).map_err(Failure::usage)?;
     cluster.notes.extend(missing_files);
-    diagnostics::show_notes(
-        data.outdated_copies().iter().chain(cluster.notes.iter()).chain(templates.notes().iter()),
-    );
+    diagnostics::show_notes(cluster.notes.iter());
     if access != Access::Issue {
         warn_of_files(&cluster);
     }

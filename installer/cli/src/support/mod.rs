@@ -6,7 +6,6 @@ pub(crate) mod change;
 pub(crate) mod checks;
 pub(crate) mod dash;
 mod data;
-pub(crate) mod defaults;
 pub(crate) mod diagnostics;
 pub(crate) mod dns_refresh;
 pub(crate) mod doubts;
@@ -114,6 +113,11 @@ pub(crate) fn lock_owner() -> String {
     let machine = rustix::system::uname().nodename().to_string_lossy().into_owned();
     let since = jiff::Zoned::now().strftime("%Y-%m-%d %H:%M:%S %Z").to_string();
     format!("{user}@{machine}, process {}, since {since}", std::process::id())
+}
+
+/// Whether this is a CI job. GitHub, GitLab, Jenkins and most other systems set the variable.
+pub(crate) fn is_in_ci() -> bool {
+    std::env::var("CI").is_ok_and(|value| !["", "0", "false"].contains(&value.to_lowercase().as_str()))
 }
 
 /// Asks a question on the terminal; `y` and `yes` mean yes.

@@ -15,7 +15,7 @@ impl From<RunError> for Failure {
         match error {
             RunError::Repository(_) | RunError::NoPackage(_) | RunError::Render(_) => Self::usage(error),
             RunError::Threads(cause) => Self::usage(local::NoThread::new(cause)),
-            RunError::Packages(_) | RunError::ForeignHost(_) | RunError::Cycle(_) => {
+            RunError::Packages(_) | RunError::ForeignHost(_) | RunError::Omitted(_) | RunError::Cycle(_) => {
                 Self::new(Exit::Refused, error)
             }
             RunError::Checks(failed) => refusal(&failed, None),

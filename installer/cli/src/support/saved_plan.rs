@@ -67,7 +67,8 @@ pub(crate) fn note_of_new_files(inventory: &Inventory, cluster: &Cluster) {
 }
 
 pub(crate) fn read(file: &Utf8Path) -> Result<SavedPlan, Failure> {
-    parse(file, model::text::decode(&fs_err::read(file).map_err(Failure::usage)?).as_bytes())
+    let text = fs_err::read(file).and_then(|bytes| model::text::decode(file, &bytes));
+    parse(file, text.map_err(Failure::usage)?.as_bytes())
 }
 
 fn parse(file: &Utf8Path, text: &[u8]) -> Result<SavedPlan, Failure> {
@@ -236,7 +237,7 @@ mod tests {
             same(&saved, &inventory, &[&plan]).unwrap_err().message()
         };
         let (path, help) = ("/operator/secrets.toml", "unchanged from that checkout");
-        assert!(refusal(true).contains(&format!("{path} {help}")));
+        assert!(refusal(true).contains(&format!("{path}, /operator/tls {help}")));
         let plain = refusal(false);
         assert!(!plain.contains(path) && !plain.contains(help), "{plain}");
     }

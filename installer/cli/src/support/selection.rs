@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use camino::{Utf8Path, Utf8PathBuf};
+use camino::Utf8Path;
 
 use super::{Failure, load};
 use config::resolve::Cluster;
@@ -14,8 +14,6 @@ pub(crate) struct Selection {
     pub(crate) release: String,
     /// The names of the selected packages. An empty list selects all packages of the release.
     pub(crate) packages: Vec<String>,
-    /// The package repository directory that the inventory specifies; `None` if no inventory was given.
-    pub(crate) repo: Option<Utf8PathBuf>,
 }
 
 impl Selection {
@@ -32,7 +30,7 @@ impl Selection {
     ) -> Result<Self, Failure> {
         let Some(path) = inventory else {
             let release = release.unwrap_or_default().to_owned();
-            return Ok(Self { release, packages: packages.to_vec(), repo: None });
+            return Ok(Self { release, packages: packages.to_vec() });
         };
         let (inventory, cluster) = load::resolved(data, path)?;
         let own = inventory.release.value;
@@ -48,7 +46,7 @@ impl Selection {
                 format!("Pass --release {own} instead of --inventory, and list the packages that you want."),
             ))
         })?;
-        Ok(Self { release: own, packages, repo: Some(inventory.packages.repo) })
+        Ok(Self { release: own, packages })
     }
 }
 

@@ -1,5 +1,7 @@
 //! The command-line options that control where package sources are obtained from. `build` and `sources` share them.
 
+use std::collections::BTreeSet;
+
 use camino::{Utf8Path, Utf8PathBuf};
 
 use super::{Common, Failure, cache};
@@ -19,9 +21,6 @@ pub struct SourceArgs {
     /// Use a local copy of a source: an archive or other file, a directory, or a git repository.
     #[arg(long = "source", value_name = "NAME=PATH", value_parser = named_path)]
     pub sources: Vec<(String, Utf8PathBuf)>,
-    /// Choose a package's version, if the release offers several [default: the version that you have locked or built]
-    #[arg(long = "package-version", value_name = "PACKAGE=VERSION", value_parser = named_version)]
-    pub versions: Vec<(String, String)>,
     /// A mirror to try before the upstream location. It is a directory or URL in which each file has its original file
     /// name, and each git repository is named after its source. Can be repeated.
     #[arg(long = "mirror", value_name = "DIR|URL")]
@@ -41,7 +40,7 @@ impl SourceArgs {
     /// # Errors
     /// Exit status 2: a lock file is invalid, or the options contradict each other.
     pub(crate) fn options(&self, common: &Common, data: &Data) -> Result<Options, Failure> {
-        let mirrors: Vec<_> = self.mirrors.iter().map(|text| mirror(text)).collect();
+        let mirrors = self.mirrors.iter().map(|text| mirror(text)).collect::<Result<Vec<_>, _>>()?;
         if self.offline
             && let Some(Mirror::Url(url)) = mirrors.iter().find(|m| matches!(m, Mirror::Url(_)))
         {
@@ -51,8 +50,12 @@ impl SourceArgs {
             );
             return Err(Failure::usage(text));
         }
+        let mut files = BTreeSet::from_iter(Some(self.lock_file(common)).filter(|file| file.exists()));
         let mut lock = match data.text(LOCK) {
-            Ok(source) => Lock::parse(&source).map_err(unreadable)?,
+            Ok(source) => {
+                files.insert(source.name().into());
+                Lock::parse(&source).map_err(unreadable)?
+            }
             Err(DataError::Missing(_)) => Lock::default(),
             Err(error) => return Err(Failure::usage(error)),
         };
@@ -66,25 +69,20 @@ impl SourceArgs {
         Ok(Options {
             store: self.cache.clone().unwrap_or_else(cache::of_this_user),
             overrides: self.sources.iter().cloned().collect(),
-            versions: self.versions.iter().cloned().collect(),
             mirrors,
             offline: self.offline,
             lock,
-            lock_file: self.lock_file(common),
+            lock_files: Vec::from_iter(files.iter().map(|file| file.as_str())).join(" or "),
             repeated: self.repeated(common),
         })
     }
 
-    /// The options that select the release file, the lock file, the cache and versions, each preceded by a space.
+    /// The options that select the release file, the lock file and the cache, each preceded by a space.
     fn repeated(&self, common: &Common) -> String {
         let paths = [("--data", &common.data), ("--lock", &self.lock), ("--cache", &self.cache)];
         let paths = paths.into_iter().filter_map(|(option, path)| Some((option, path.as_ref()?.to_string())));
-        let versions = self
-            .versions
-            .iter()
-            .map(|(package, version)| ("--package-version", format!("{package}={version}")));
         let quoted = |value: &str| shlex::try_quote(value).unwrap_or_default().into_owned();
-        paths.chain(versions).map(|(option, value)| format!(" {option} {}", quoted(&value))).collect()
+        paths.map(|(option, value)| format!(" {option} {}", quoted(&value))).collect()
     }
 
     /// Reads the operator's lock file, which records source digests in addition to the lock file that comes with the
@@ -92,12 +90,10 @@ impl SourceArgs {
     ///
     /// # Errors
     /// Exit status 2: the file cannot be read or is invalid.
-    pub(crate) fn own_lock(&self, common: &Common) -> Result<Lock, Failure> {
+    fn own_lock(&self, common: &Common) -> Result<Lock, Failure> {
         let file = self.lock_file(common);
-        match local::read_limited(&file) {
-            Ok(bytes) => {
-                Lock::parse(&Source::new(file.as_str(), model::text::decode(&bytes))).map_err(unreadable)
-            }
+        match local::read_limited(&file).and_then(|bytes| model::text::decode(&file, &bytes)) {
+            Ok(text) => Lock::parse(&Source::new(file.as_str(), text)).map_err(unreadable),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Lock::default()),
             Err(error) => Err(Failure::usage(error)),
         }
@@ -114,30 +110,32 @@ impl SourceArgs {
         wanted: &[SourceRequest<'_>],
         options: &mut Options,
     ) -> Result<(), Failure> {
-        let mut own = self.own_lock(common)?;
-        let before = own.clone();
+        let mut new = Lock::default();
         for wanted in wanted {
             if let Some((key, locked)) = sources::given_file(wanted, options).map_err(Failure::usage)?
                 && options.lock.get(&key).is_none()
             {
-                own.add(&key, locked).map_err(Failure::usage)?;
+                new.add(&key, locked).map_err(Failure::usage)?;
                 options.lock.add(&key, locked).map_err(Failure::usage)?;
             }
         }
-        if own != before { self.write_lock(common, &own) } else { Ok(()) }
+        self.add_to_lock(common, &new)
     }
 
-    /// Writes the source digests in `lock` to the operator's lock file, replacing its contents.
+    /// Adds the records `new` to the operator's lock file, keeping those that other jobs have added meanwhile.
     ///
     /// # Errors
-    /// Exit status 2: the file cannot be written.
-    pub(crate) fn write_lock(&self, common: &Common, lock: &Lock) -> Result<(), Failure> {
+    /// Exit status 2: the file cannot be written, or another job has recorded another digest.
+    pub(crate) fn add_to_lock(&self, common: &Common, new: &Lock) -> Result<(), Failure> {
+        if *new == Lock::default() {
+            return Ok(());
+        }
         let file = self.lock_file(common);
-        let write = || {
-            file.parent().map(fs_err::create_dir_all).transpose()?;
-            local::replace(&file, lock.text().as_bytes(), 0o644)
-        };
-        write().map_err(Failure::usage)
+        file.parent().map(fs_err::create_dir_all).transpose().map_err(Failure::usage)?;
+        let _held = local::Lock::wait(&file).map_err(Failure::usage)?;
+        let mut lock = self.own_lock(common)?;
+        lock.join(new).map_err(Failure::usage)?;
+        local::replace(&file, lock.text().as_bytes(), 0o644).map_err(Failure::usage)
     }
 
     /// The path of the lock file in which the operator records source digests. It is `--lock` if given, otherwise
@@ -155,12 +153,11 @@ fn unreadable(error: LockError) -> Failure {
     }
 }
 
-fn mirror(text: &str) -> Mirror {
-    if text.starts_with("http://") || text.starts_with("https://") {
-        Mirror::Url(Url::new(text.trim_end_matches('/')))
-    } else {
-        Mirror::Directory(text.into())
+fn mirror(text: &str) -> Result<Mirror, Failure> {
+    if !text.starts_with("http://") && !text.starts_with("https://") {
+        return Ok(Mirror::Directory(text.into()));
     }
+    Url::parse(text).map(Mirror::Url).map_err(|error| Failure::usage(format!("--mirror: {error}")))
 }
 
 fn named_path(text: &str) -> Result<(String, Utf8PathBuf), String> {
@@ -168,9 +165,4 @@ fn named_path(text: &str) -> Result<(String, Utf8PathBuf), String> {
         Some((name, path)) if !name.is_empty() && !path.is_empty() => Ok((name.to_owned(), path.into())),
         _ => Err("expected NAME=PATH, for example --source NAME=/srv/sources.git".to_owned()),
     }
-}
-
-fn named_version(text: &str) -> Result<(String, String), &'static str> {
-    let (package, version) = text.split_once('=').ok_or("expected PACKAGE=VERSION, for example web=1.2")?;
-    Ok((package.to_owned(), version.to_owned()))
 }

@@ -95,12 +95,8 @@ fn from_environment(name: &str) -> Option<SecretString> {
 
 fn first_line(file: &Utf8Path) -> Result<SecretString, Failure> {
     let bytes = local::read_private(file).map_err(Failure::usage)?;
-    let text = model::text::decode(&bytes);
+    let text = model::text::decode(file, &bytes).map_err(Failure::usage)?;
     match text.lines().next() {
-        Some(line) if line.contains('\u{fffd}') => Err(Failure::usage(Explanation::new(
-            format!("{file} is not valid UTF-8 or UTF-16"),
-            "Save the file as UTF-8.",
-        ))),
         Some(line) if !line.is_empty() => Ok(SecretString::from(line)),
         _ => Err(Failure::usage(Explanation::new(
             format!("{file} contains no password: its first line is empty"),

@@ -32,10 +32,9 @@ pub(crate) fn show_tunnels<'a>(
     }
     let commands: Vec<_> =
         closed.values().map(|(host, ports)| format!("  {}\n", command(host, ports))).collect();
-    format!(
-        "To reach them from this machine, add it to `[access] from`, or forward them to localhost:\n{}",
-        commands.concat()
-    )
+    let has_unknown_user = cluster.has_nftables() && closed.values().any(|(host, _)| host.ssh.user.is_none());
+    let who = if has_unknown_user { " as root or one of `firewall_users`" } else { "" };
+    format!("To reach them from this machine, forward them to localhost{who}:\n{}", commands.concat())
 }
 
 fn command(host: &ClusterHost, ports: &[u16]) -> String {

@@ -269,22 +269,3 @@ fn definitions_are_written_and_refused_without_a_host() {
     refused(&["apps", "launch", "i.toml", "app.json"], "pass `--file app.json`");
     refused(&["apps", "launch", "i.toml", "strs-docker"], "did you mean `stars-docker`?");
 }
-
-#[test]
-fn the_databases_of_the_shop_start_on_an_empty_volume_only_to_initialize_it() {
-    let shop: Vec<serde_json::Value> =
-        serde_json::from_str(include_str!("../../../../docs/examples/shop/apps.json")).unwrap();
-    let databases = Vec::from_iter(shop.iter().filter(|app| app["container"]["volumes"].is_array()));
-    assert_eq!(databases.len(), 2);
-    for app in databases {
-        assert!(app["cmd"].as_str().unwrap().contains(r#"data && eval "$GUARD" && "#), "{app}");
-        let guard = app["env"]["GUARD"].as_str().unwrap().replace("busybox ", "");
-        let (usual, volume) = (app["env"]["INITIALIZE"].as_str().unwrap(), tempfile::tempdir().unwrap());
-        let starts = |initialize| {
-            let mut shell = Command::new("sh");
-            shell.args(["-c", &guard]).env("INITIALIZE", initialize).current_dir(volume.path());
-            shell.output().unwrap().status.success()
-        };
-        assert_eq!([usual, usual, "yes", usual].map(starts), [false, false, true, true], "{}", app["id"]);
-    }
-}

@@ -117,45 +117,6 @@ fn what_init_prints_validates_whatever_it_is_asked_for() {
 }
 
 #[test]
-fn validate_lists_the_defaults_that_an_earlier_inventory_is_missing() {
-    let directory = tempfile::tempdir().unwrap();
-    let notes = |inventory: &str| {
-        fs_err::write(directory.path().join("inventory.toml"), inventory).unwrap();
-        let validated = run(directory.path(), &["validate", "inventory.toml"]);
-        assert!(validated.status.success());
-        String::from_utf8(validated.stderr).unwrap()
-    };
-    assert_eq!(notes(&stdout(&run(directory.path(), &["init"]))), "");
-    insta::assert_snapshot!(notes(include_str!("../stored/0.4.0/inventories/init.toml")), @r#"
-    note: this inventory is missing these recommended settings (run `init` to see them explained):
-      [access] firewall = "nftables"  # a firewall
-      [[hosts]] roles = ["master", "state-copy"]
-      [[hosts]] roles = ["agent", "task-dns", "task-logs", "task-address-hook"]
-      [vars] docker_log_max_size = "10m"
-      [vars] docker_only_mesos_dns = true
-      [vars] marathon_options = { mesos_role = "marathon" }
-      [vars] mesos_hardening = true
-      [vars] mesos_agent_docker_stop_delay = "2s"
-      [vars] mesos_dns_refresh = "1s"
-      [vars] mesos_dns_timeout = "1s"
-      [vars] mesos_dns_ttl = "1s"
-      [vars] mesos_master_flags = { max_completed_tasks_per_framework = 100, max_slave_ping_timeouts = 24 }
-    "#);
-
-    let bare = "cluster = { name = 'a', release = 'lab', containerizers = ['mesos'] }
-        hosts = [{ name = 'm', address = '10.0.0.1', roles = ['master'] }]";
-    assert_eq!(
-        Vec::from_iter(notes(bare).lines().skip(1).take(3).map(str::trim)),
-        [
-            r#"[access] secrets = "secrets.toml"  # passwords"#,
-            r#"[tls] mode = "generate"  # TLS"#,
-            r#"[access] firewall = "nftables"  # a firewall"#
-        ]
-    );
-    assert!(!notes(&format!("{bare}\naccess.firewall = 'external'")).contains("firewall"));
-}
-
-#[test]
 fn init_gives_hosts_the_roles_that_ask_for_them() {
     let directory = tempfile::tempdir().unwrap();
     let roles = directory.path().join("site/roles");
@@ -165,8 +126,7 @@ fn init_gives_hosts_the_roles_that_ask_for_them() {
     let made = run(directory.path(), &["--data", "site", "init"]);
     let text = stdout(&made);
     assert!(
-        text.contains("roles = [\"agent\", \"metrics\", ")
-            && text.contains("roles = [\"master\", \"state-copy\"]"),
+        text.contains("roles = [\"agent\", \"metrics\"]") && text.contains("roles = [\"master\"]"),
         "{text}"
     );
     assert!(text.contains("containerizers = [\"mesos\", \"docker\", \"jail\"]"), "{text}");
@@ -186,7 +146,7 @@ fn every_command_knows_a_new_component() {
         stdout(&output)
     };
     let inventory = succeed(&["init", "--masters", "3"]);
-    assert!(inventory.contains("roles = [\"master\", \"store\", \"state-copy\"]"), "{inventory}");
+    assert!(inventory.contains("roles = [\"master\", \"store\"]"), "{inventory}");
     fs_err::write(directory.path().join("inventory.toml"), inventory).unwrap();
     assert!(succeed(&["validate", "inventory.toml"]).contains("no errors"));
     assert!(succeed(&["schema"]).contains("store_port"));

@@ -86,7 +86,6 @@ fn journal_of(inventory: &str) -> String {
             error: error.map(ToOwned::to_owned),
             help: None,
             services: None,
-            drift: None,
         };
         if name.as_str() == "agent-4" {
             let error = "10.0.0.14:22 does not answer within 10 s\nSee that the host is up and that nothing between keeps port 22 closed.";

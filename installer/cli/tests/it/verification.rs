@@ -44,8 +44,12 @@ fn label(question: &Question) -> String {
         Question::Http(request) => request.path.clone(),
         Question::Line { send, .. } => send.clone(),
         Question::Datagram { .. } => "dns".to_owned(),
+        Question::Connect { .. } => "connect".to_owned(),
         Question::Script(script) => {
             let words = [
+                "echo served",
+                "/v2/keys/calico-mesos-install",
+                "echo published",
                 "docker info",
                 "birdcl",
                 "stored_pools",
@@ -66,10 +70,7 @@ fn label(question: &Question) -> String {
 
 impl World {
     fn of(inventory: &str) -> Self {
-        Self::with_data(inventory, &Data::built_in())
-    }
-
-    fn with_data(inventory: &str, data: &Data) -> Self {
+        let data = &Data::built_in();
         let (cluster, diagnostics) = testkit::fixtures::resolve(inventory, data);
         assert!(diagnostics.is_empty(), "{diagnostics}");
         let templates = Templates::load(data, &cluster.roles).unwrap();
@@ -95,6 +96,8 @@ impl World {
                 false => json!({"master/elected": 0.0}),
             };
             let agents = if leads { vec![&agent] } else { vec![] };
+            world.says(master, "echo served", text("refused\n"));
+            world.says(master, "echo published", text("published\n"));
             world.says(master, "/health", http(&json!({"health": "true"})));
             world.says(master, "/v2/leader", http(&json!({"leader": "m2:8080"})));
             world.says(master, "/v2/info", text(&format!("working as: {mode}\nversion: 1.1.2\n")));
@@ -106,6 +109,8 @@ impl World {
             world.says(master, "/state", http(&master_state(agents)));
         }
         world.says("a1", "/state", http(&agent_state()));
+        world.says("a1", "dns", dns([10, 0, 0, 2]));
+        world.says("a1", "/v2/keys/calico-mesos-install", text("refused\n"));
         world.says("a1", "/maps", text(&format!("{LIBRARY}\n")));
         world.says("a1", "birdcl", text("no sessions\n"));
         world.says("a1", "members/leader", text("answered\n"));
@@ -127,10 +132,30 @@ impl World {
         let name = desired.host.as_str();
         let answers = self.questions(name).into_iter().map(|question| {
             let said = self.said.get(&(name.to_owned(), label(&question)));
-            (question, said.cloned().unwrap_or(Answer::Nothing))
+            let answer = said.cloned().unwrap_or_else(|| self.through_firewall(name, &question));
+            (question, answer)
         });
         let host = self.cluster.host(name).unwrap();
         Asked { host, desired, packages: &self.packages, answers: answers.collect() }
+    }
+
+    /// What a working firewall does to a test of it; no answer to any other question.
+    fn through_firewall(&self, from: &str, question: &Question) -> Answer {
+        match question {
+            Question::Script(script) if script.contains("echo rejected") => text("rejected\n"),
+            Question::Connect { address, port } => {
+                let target =
+                    self.cluster.hosts.iter().find(|host| host.address.to_string() == *address).unwrap();
+                let mut ports = self.cluster.filtered_ports(target).into_iter();
+                match ports
+                    .any(|it| it.testable() == Some(*port) && it.admits(self.cluster.host(from).unwrap()))
+                {
+                    true => text(""),
+                    false => Answer::Failed { status: 1, said: "No route to host".to_owned() },
+                }
+            }
+            _ => Answer::Nothing,
+        }
     }
 
     fn checks(&self) -> Vec<Finding> {
@@ -194,11 +219,13 @@ fn a_healthy_cluster_passes_every_check() {
     }
     let expected = [
         ("bgp-established", 1),
-        ("dns-leader", 3),
+        ("dns-leader", 4),
         ("etcd-cluster", 1),
         ("etcd-leader", 1),
         ("etcd-member", 3),
         ("etcd-relay", 1),
+        ("firewall", 4),
+        ("foreign-keys-refused", 1),
         ("marathon-leader", 1),
         ("marathon-registered", 3),
         ("mesos-agent-containerizers", 1),
@@ -208,7 +235,8 @@ fn a_healthy_cluster_passes_every_check() {
         ("network-module-active", 1),
         ("packets-forwarded", 1),
         ("running-version", 7),
-        ("strangers-refused", 3),
+        ("state-published", 3),
+        ("strangers-refused", 5),
         ("zookeeper-leader", 1),
     ];
     let counts: Vec<(&str, usize)> = counts.iter().map(|(name, count)| (name.as_str(), *count)).collect();
@@ -218,7 +246,7 @@ fn a_healthy_cluster_passes_every_check() {
     let (open, others): (Vec<_>, Vec<_>) = skipped.iter().partition(|(_, name)| *name == "strangers-refused");
     let open: Vec<&str> =
         open.iter().map(|(seen, _)| seen.trim_start_matches("the ").split(' ').next().unwrap()).collect();
-    assert_eq!(open, ["Marathon", "etcd", "masters"], "without credentials and TLS");
+    assert_eq!(open, ["Marathon", "masters"], "no secrets are loaded");
     assert_eq!(
         others,
         [(&"no other host has the role calico-node".to_owned(), &"bgp-established".to_owned())]
@@ -248,7 +276,7 @@ fn what_an_election_or_a_reading_sets_right_is_waited_for_and_nothing_else() {
         let settling = settling(&world.cluster, &checks);
         settling.into_iter().map(|(check, within)| (check.name.clone(), within.as_secs())).collect()
     };
-    assert_eq!(waits("m1", "dns", dns([10, 0, 0, 3])), [("dns-leader".to_owned(), 75)]);
+    assert_eq!(waits("m1", "dns", dns([10, 0, 0, 3])), [("dns-leader".to_owned(), 16)]);
     assert_eq!(waits("m2", "srvr", text("Mode: follower\n")), [("zookeeper-leader".to_owned(), 30)]);
     assert_eq!(waits("m1", "/health", http(&json!({"health": "false"}))), [("etcd-member".to_owned(), 30)]);
     assert_eq!(waits("m1", "/v2/info", text("working as: follower\nversion: 0.1\n")), []);
@@ -306,7 +334,9 @@ fn without_a_master_among_the_hosts_asked_nothing_is_said_of_agents() {
     names.sort();
     let expected = [
         "bgp-established",
+        "dns-leader",
         "etcd-relay",
+        "foreign-keys-refused",
         "mesos-agent-containerizers",
         "network-module-active",
         "packets-forwarded",
@@ -325,6 +355,8 @@ fn each_host_is_asked_about_its_roles_on_their_ports_and_everything_once() {
             other => label(other),
         };
         let mut asked: Vec<String> = world.questions(name).iter().map(at).collect();
+        // The firewall's tests have a question for each host and port.
+        asked.retain(|question| question != "connect" && !question.contains("/dev/tcp/"));
         asked.sort();
         asked
     };
@@ -333,13 +365,18 @@ fn each_host_is_asked_about_its_roles_on_their_ports_and_everything_once() {
         ":2181 srvr",
         ":2379/health",
         ":2379/v2/keys/calico/v1/host?recursive=true&quorum=true",
+        ":2379/v2/keys/calico/v1/policy/tier?recursive=true&quorum=true",
         ":2379/v2/stats/self",
         ":5050/metrics/snapshot",
+        ":5050/slaves",
         ":5050/state",
         ":8080/v2/apps?embed=apps.tasks&embed=apps.lastTaskFailure",
         ":8080/v2/leader",
+        "cd /var/lib/calico-mesos-install/recoveries 2>/dev/null && ls",
         "date +%s",
         "dns",
+        "echo published",
+        "echo served",
         "list_records",
         "member list",
     ];
@@ -348,8 +385,10 @@ fn each_host_is_asked_about_its_roles_on_their_ports_and_everything_once() {
         asked("a1"),
         [
             "/maps",
+            "/v2/keys/calico-mesos-install",
             ":5051/state",
             "birdcl",
+            "dns",
             "inet firewalld 2>",
             "iptables-save",
             "members/leader",
@@ -398,30 +437,6 @@ fn names_and_leaders_must_be_those_of_the_cluster() {
     assert!(alone.len() == 1 && alone[0].contains("not registered with Mesos"), "{alone:?}");
     let sick = with("m3", "/health", http(&json!({"health": "false"})));
     assert_eq!(sick, ["etcd-member: /health: false, expected true"]);
-}
-
-#[test]
-fn an_older_copy_of_the_node_role_expects_a_line_for_each_host() {
-    let (mut data, path) = (Data::built_in(), "roles/calico-node.toml");
-    let older = data.text(path).unwrap().text().replace("{ sessions =", "{ line_for_each =");
-    data.insert(path, older);
-    let inventory = r#"
-        cluster = { name = "t", release = "lab", containerizers = ["mesos"] }
-        hosts = [
-            { name = "m1", address = "10.0.0.1", roles = ["master"] },
-            { name = "a{1..2}", address = "10.0.0.{11..12}", roles = ["agent"] },
-        ]
-    "#;
-    let mut world = World::with_data(inventory, &data);
-    for (line, passes) in [
-        ("10.0.0.12 (mesh, AS 64511): Established", true),
-        ("10.0.0.12 (mesh, AS 64511): start Idle", false),
-        ("10.0.0.121 (peer, AS 64511): Established", false),
-    ] {
-        world.says("a1", "birdcl", text(line));
-        let check = world.checks().into_iter().find(|check| check.name == "bgp-established").unwrap();
-        assert_eq!(check.ok, passes, "{check:?}");
-    }
 }
 
 #[test]

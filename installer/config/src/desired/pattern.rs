@@ -33,11 +33,6 @@ impl Pattern {
             && self.0.find_iter(shorter).all(|own| available.any(|other| other.as_str() == own.as_str()))
     }
 
-    /// An expression that also matches what `other` does; `None` if the two cannot be combined.
-    pub(crate) fn or(&self, other: &Self) -> Option<Self> {
-        format!("(?:{})|(?:{})", self.as_str(), other.as_str()).try_into().ok()
-    }
-
     /// The text of the expression.
     pub fn as_str(&self) -> &str {
         self.0.as_str()

@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use camino::{Utf8Path, Utf8PathBuf};
 
 use super::path::LocalPath;
-use super::{PathBase, foreign, json};
+use super::{PathBase, hosts, json};
 use crate::placeholder;
 use model::diagnostic::{Diagnostic, Diagnostics, Document, Kind, Place, Source, Spanned, Table, Value};
 
@@ -27,6 +27,8 @@ pub(super) struct Merged {
     /// The included files, in the order of merging.
     pub(super) included: Vec<Spanned<Utf8PathBuf>>,
     pub(super) warnings: Diagnostics,
+    /// The empty strings in tables of `[vars]` that remove a key of an included file.
+    pub(super) removals: Vec<Place>,
 }
 
 /// Merges the inventory in `source` with its included files. The parameter `identity` is the canonical path of the
@@ -48,14 +50,15 @@ pub(super) fn merge(
         root: Table { place: source.place(0..0), entries: Vec::new() },
         diagnostics: Diagnostics::new(),
         warnings: Diagnostics::new(),
+        removals: Vec::new(),
     };
-    let (table, diagnostics) = foreign::parse(source).into_parts();
+    let (table, diagnostics) = parse_toml(source);
     files.diagnostics.extend(diagnostics);
     files.add(table);
-    let Files { root, done, diagnostics, mut warnings, .. } = files;
+    let Files { root, done, diagnostics, mut warnings, removals, .. } = files;
     placeholder::warn(&root, &mut warnings);
     let sources = done.iter().map(|file| file.place.source()).chain([source]).cloned().collect();
-    Merged { document: Document::of_files(sources, root, diagnostics), included: done, warnings }
+    Merged { document: Document::of_files(sources, root, diagnostics), included: done, warnings, removals }
 }
 
 struct Files<'a> {
@@ -71,6 +74,7 @@ struct Files<'a> {
     root: Table,
     diagnostics: Diagnostics,
     warnings: Diagnostics,
+    removals: Vec<Place>,
 }
 
 impl Files<'_> {
@@ -87,7 +91,7 @@ impl Files<'_> {
                 _ => self.diagnostics.push(no_list(&names)),
             }
         }
-        merge_tables(&mut self.root, table, Level::Top);
+        merge_tables(&mut self.root, table, Level::Top, &mut self.removals);
     }
 
     fn include(&mut self, item: &Value) -> Result<(), Diagnostic> {
@@ -103,14 +107,11 @@ impl Files<'_> {
         }
         self.size += bytes.len();
         self.check_limits(at)?;
-        if let Some(remedy) = model::text::if_encrypted(&bytes) {
-            return Err(Diagnostic::new(at, format!("cannot include {name}")).help(remedy));
-        }
         let directory = path.parent().unwrap_or(&path).to_owned();
         let source = Source::decode(name.as_str(), &bytes)?.in_directory(directory);
         let (table, diagnostics) = match json::is_json(&source) {
             true => json::parse(&source, self.is_key, &mut self.warnings),
-            false => foreign::parse(&source).into_parts(),
+            false => parse_toml(&source),
         };
         self.diagnostics.extend(diagnostics);
         self.open.push((identity.clone(), name.into_string()));
@@ -140,6 +141,18 @@ impl Files<'_> {
         };
         Err(Diagnostic::new(at, message).help("include fewer files; see docs/limits.md"))
     }
+}
+
+/// Parses one TOML file of an inventory. If none of it is valid, only the first error is reported.
+fn parse_toml(source: &Source) -> (Table, Diagnostics) {
+    let only = |error: Diagnostic| (Table { place: source.place(0..0), entries: Vec::new() }, error.into());
+    if let Some((at, header)) = source.text().match_indices("\n[[hosts]]").nth(hosts::MOST) {
+        return only(hosts::too_many(&source.place(at + 1..at + header.len())));
+    }
+    let (table, diagnostics) = Table::parse(source);
+    let first = diagnostics.iter().next().filter(|_| table.entries.is_empty()).cloned();
+    let help = "an inventory is a TOML file, as `calico-mesos-install init` prints it";
+    first.map_or((table, diagnostics), |first| only(first.help(help)))
 }
 
 fn no_list(value: &Value) -> Diagnostic {
@@ -188,14 +201,16 @@ enum Level {
     /// The `[vars]` table. Here an empty string removes the value that an earlier file gave the variable. The exception
     /// is an earlier value that is a string: the variable then becomes the empty string.
     Vars,
-    /// A table inside `[vars]`, where an empty string removes a key.
+    /// A variable's table. An empty string stays in it, so that it also removes the key from the role's default.
+    Variable,
+    /// A table inside a variable's table, where an empty string removes a key.
     InVariable,
     Other,
 }
 
 /// Merges the table `later` into `earlier`, key by key. If both have a key and its values are not tables, the value
 /// from `later` replaces the one from `earlier`.
-fn merge_tables(earlier: &mut Table, later: Table, level: Level) {
+fn merge_tables(earlier: &mut Table, later: Table, level: Level, removals: &mut Vec<Place>) {
     earlier.place = later.place;
     let keys = earlier.entries.iter().map(|entry| entry.key.value.clone());
     let positions: HashMap<String, usize> = keys.zip(0..).collect();
@@ -210,10 +225,14 @@ fn merge_tables(earlier: &mut Table, later: Table, level: Level) {
         if entry.value.is_empty_text() && (level == Level::InVariable || level == Level::Vars && !is_text) {
             continue;
         }
+        if entry.value.is_empty_text() && level == Level::Variable {
+            removals.push(entry.value.place.clone());
+        }
         let are_hosts = level == Level::Top && entry.key.value == "hosts";
         let below = match level {
             Level::Top if entry.key.value == "vars" => Level::Vars,
-            Level::Vars | Level::InVariable => Level::InVariable,
+            Level::Vars => Level::Variable,
+            Level::Variable | Level::InVariable => Level::InVariable,
             Level::Top | Level::Other => Level::Other,
         };
         match (&mut old.value.kind, &mut entry.value.kind) {
@@ -227,6 +246,7 @@ fn merge_tables(earlier: &mut Table, later: Table, level: Level) {
                     new,
                     Table { place: old.place.clone(), entries: old.entries.split_off(0) },
                     below,
+                    removals,
                 );
             }
             _ => {}

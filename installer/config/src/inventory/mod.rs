@@ -6,7 +6,6 @@
 mod access;
 mod attribute;
 mod external;
-mod foreign;
 mod groups;
 mod hosts;
 mod include;
@@ -83,10 +82,14 @@ pub struct Inventory {
     pub access: Access,
     /// The TLS mode, with the source of the certificates.
     pub tls: Tls,
+    /// The protections' keys in `[access]` and `[tls]` that have no value, as in `tls.mode`.
+    pub(crate) omitted: BTreeSet<&'static str>,
     /// Private registries, by the host and port that prefix their image names.
     pub registries: BTreeMap<String, Registry>,
     /// Variables for all hosts.
     pub vars: Vars,
+    /// The empty strings in tables of `vars` that remove a key of an included file.
+    pub(crate) removals: Vec<Place>,
     /// Existing services outside the cluster, by the name of the role that each one replaces.
     pub external: BTreeMap<RoleName, External>,
     pub groups: BTreeMap<GroupName, Group>,

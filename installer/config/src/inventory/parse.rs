@@ -18,10 +18,8 @@ use super::policy::PolicyTables;
 use super::registries::{self, RegistryTable};
 use super::ssh::SshTable;
 use super::tls::TlsTable;
-use super::{Inventory, Packages, PathBase, Rollout, Ssh, Tls, Vars};
-use model::diagnostic::{
-    Diagnostic, Diagnostics, Document, Entry, Kind, Source, Spanned, closest, schema_of,
-};
+use super::{Inventory, Packages, PathBase, Rollout, Ssh, Vars};
+use model::diagnostic::{Diagnostic, Diagnostics, Source, Spanned, closest, schema_of};
 use model::{ClusterName, ContainerizerName, GroupName, PackageName, RoleName};
 
 /// An inventory of calico-mesos-install: the hosts of a cluster, their SSH settings and their roles.
@@ -157,14 +155,13 @@ impl Parsed {
         base: &PathBase,
         read: include::Read<'_>,
     ) -> Self {
-        let Merged { mut document, included, warnings } =
+        let Merged { mut document, included, warnings, removals } =
             include::merge(source, identity, base, read, is_key);
         let file: InventoryFile = document.read().unwrap_or_default();
         let (cluster, cluster_place) = match file.cluster {
             Some(table) => (table.value, table.place),
             None => (ClusterTable::default(), source.place(0..0)),
         };
-        reject_removals(&file.vars, &mut document);
         // Report `release = ""` here, because later checks would not. They treat an empty release as a missing key that
         // has already been reported.
         if let Some(release) = cluster.release.as_ref().filter(|release| release.is_empty()) {
@@ -182,7 +179,10 @@ impl Parsed {
         let defaults = Defaults { ssh: &ssh, containerizers: &containerizers, listen: cluster.listen };
         let hosts = hosts::check(tables, &defaults, &mut groups, base, &mut document);
         containerizers_at.extend(groups.containerizers().cloned().chain(containerizers.iter().cloned()));
-        let access = file.access.check(base, &mut document);
+        let start = source.place(0..0);
+        let tls = file.tls.unwrap_or_else(|| Spanned::new(TlsTable::default(), start.clone()));
+        let omitted = file.access.omitted().chain(tls.value.omitted()).collect();
+        let access = file.access.check(&start, base, &mut document);
         let mut path = |path| resolve(path, base, &mut document);
         let mirror = packages.distribution.filter(|distribution| distribution.value == Distribution::Mirror);
         let inventory = Inventory {
@@ -205,9 +205,9 @@ impl Parsed {
             rollout: file.rollout.unwrap_or_default(),
             registries: registries::check(file.registries, &access, base, &mut document),
             access,
-            tls: file
-                .tls
-                .map_or_else(Tls::default, |table| table.value.check(&table.place, base, &mut document)),
+            tls: tls.value.check(&tls.place, base, &mut document),
+            omitted,
+            removals,
             vars: file.vars,
             external: external::check(file.external, base, &mut document),
             groups: groups.finish(&mut document),
@@ -225,25 +225,4 @@ fn is_key(word: &str) -> bool {
     let schema = schema_of::<InventoryFile>();
     let keys = schema["properties"].as_object().into_iter().flatten();
     closest(word, keys.map(|(key, _)| key.as_str())).is_some()
-}
-
-/// Rejects empty strings in the table-valued variables of `[vars]`. In a host or group, an empty string removes an
-/// inherited key. `[vars]` inherits nothing, so there is no key to remove.
-fn reject_removals(vars: &Vars, document: &mut Document) {
-    for (name, value) in vars {
-        let Kind::Table(table) = &value.kind else { continue };
-        for Entry { key, value } in &table.entries {
-            // Keys that start with `?` are rejected by another check.
-            if value.is_empty_text() && !key.starts_with('?') {
-                let message = format!(
-                    "key `{}` in `{name}` is set to \"\", which removes an inherited value, but no value \
-                     is inherited",
-                    key.value
-                );
-                let help =
-                    "give the key a value, or remove it: `[vars]` is the top level, so it inherits nothing";
-                document.push(Diagnostic::new(&value.place, message).help(help));
-            }
-        }
-    }
 }

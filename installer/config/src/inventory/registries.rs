@@ -92,8 +92,7 @@ impl RegistryTable {
             return Err(Diagnostic::new(&user.place, "invalid user name").help(help));
         }
         if access.secrets.is_none() {
-            let help =
-                "add `secrets = \"secrets.toml\"` to `[access]`, and write the password into that file";
+            let help = "remove `secrets = false` from `[access]`, and write the password into secrets.toml";
             return Err(Diagnostic::new(
                 &user.place,
                 "a registry login needs a password, but the cluster has no secrets file",

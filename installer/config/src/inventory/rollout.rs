@@ -32,9 +32,9 @@ pub struct Rollout {
     /// changes if a new SSH connection confirms them within this time. `0s` disables the automatic revert.
     #[schemars(extend("default" = "2m"))]
     pub confirm_within: TimeSpan,
-    /// Whether `plan` and `apply` refuse to restore a replaced secret (the `old-secrets` check) or to kill the tasks of a
-    /// framework other than Marathon (`other-frameworks`). Otherwise they only warn.
-    #[schemars(extend("default" = false))]
+    /// Whether some checks refuse a run instead of warning, such as one that restores a replaced secret (`old-secrets`) or
+    /// kills the tasks of a framework other than Marathon (`other-frameworks`).
+    #[schemars(extend("default" = true))]
     pub strict: bool,
 }
 
@@ -65,7 +65,7 @@ impl Default for Rollout {
             drain: Drain::Auto,
             drain_within: Duration::from_secs(10 * 60).into(),
             confirm_within: Duration::from_secs(2 * 60).into(),
-            strict: false,
+            strict: true,
         }
     }
 }

@@ -11,10 +11,9 @@ use super::path::{LocalPath, resolve};
 use model::diagnostic::{Diagnostic, Document, Place, Spanned, TimeSpan};
 
 /// The source of the hosts' certificates.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub enum Tls {
     /// Services do not use TLS.
-    #[default]
     Off,
     /// The tool issues certificates from a CA on the operator's machine.
     Generate(Generate),
@@ -37,7 +36,7 @@ pub struct Generate {
     /// Whether a host's certificate grants access only to the stored data (such as etcd keys) that the host's roles
     /// use. This applies only to services that support such ACLs.
     pub host_rights: bool,
-    /// The source location of `[tls]`.
+    /// The source location of `[tls]`, or the start of the inventory if the table is omitted.
     pub place: Place,
 }
 
@@ -59,12 +58,12 @@ pub struct Files {
 pub const HOST: &str = "{host}";
 
 /// The TLS mode of the services, with the source of their certificates.
-#[derive(Debug, Deserialize, JsonSchema)]
+#[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct TlsTable {
     /// The source of the certificates.
-    #[schemars(extend("examples" = ["generate"]))]
-    mode: Mode,
+    #[schemars(extend("default" = "generate"))]
+    mode: Option<Mode>,
     /// For `generate`: the directory that holds the CA and all certificates, relative to the inventory. Its `ca.key`
     /// signs all certificates and must be protected like a password.
     #[schemars(extend("default" = "tls"))]
@@ -131,12 +130,23 @@ impl Tls {
 }
 
 impl TlsTable {
+    /// The keys without a value whose defaults turn a protection on, or decide where keys are kept.
+    pub(super) fn omitted(&self) -> impl Iterator<Item = &'static str> + use<> {
+        let keys = [("tls.mode", self.mode.is_none()), ("tls.dir", self.dir.is_none())];
+        keys.into_iter().filter_map(|(key, is_omitted)| is_omitted.then_some(key))
+    }
+
     /// Validates the table and resolves its paths; `place` is the table's source location.
     pub(super) fn check(self, place: &Place, base: &PathBase, document: &mut Document) -> Tls {
-        match self.mode {
+        let own_file = [&self.ca, &self.cert, &self.key].into_iter().flatten().next();
+        if let Some(file) = own_file.filter(|_| self.mode.is_none() && !document.is_incomplete()) {
+            let diagnostic = Diagnostic::new(&file.place, "this file is not used, because `mode` is not set");
+            document.push(diagnostic.help("add `mode = \"files\"` to use your own certificates"));
+        }
+        match self.mode.unwrap_or(Mode::Generate) {
             Mode::Off => Tls::Off,
             Mode::Generate => Tls::Generate(self.generate(place, base, document)),
-            Mode::Files => self.files(place, base, document).map(Tls::Files).unwrap_or_default(),
+            Mode::Files => self.files(place, base, document).map_or(Tls::Off, Tls::Files),
         }
     }
 

@@ -1,5 +1,6 @@
 //! Renders the nftables table. Its rules refer to one address set for each role, so they do not grow with the cluster.
-//! The script `cluster-firewall/control` fills the sets and shortens their names; users' copies of it expect `role_NAME`.
+//! The script `cluster-firewall/control` fills the sets and shortens their names to the kernel's limit. It also replaces
+//! the lines `admit …` with user IDs, and fills the chain `executors`.
 //!
 //! `accept` only ends this table's chain: firewalld, Felix and Docker still see the packet.
 
@@ -24,7 +25,11 @@ pub(super) fn add_files(cluster: &Cluster, desired: &mut [DesiredHost]) {
     let file = |path, text| ManagedFile::public(path, text, ROLE.parse().into_iter().collect());
     let addresses = file(ADDRESSES_FILE, cluster.firewall_addresses().to_string());
     let hosts: Vec<_> = cluster.hosts.iter().map(|host| with_leaving_roles(cluster, host)).collect();
-    let kinds = || hosts.chunk_by(|one, other| one.is_like(other) && !has_nat(one) && !has_nat(other));
+    let kinds = || {
+        hosts.chunk_by(|one, other| {
+            one.is_like(other) && one.ssh.user == other.ssh.user && !has_nat(one) && !has_nat(other)
+        })
+    };
     let all = kinds().flat_map(|kind| cluster.filtered_ports(&kind[0]));
     let all: BTreeMap<_, _> = all.map(|port| ((port.ports, port.protocol, &port.role.name), port)).collect();
     let all: Vec<_> = all.into_values().collect();
@@ -60,20 +65,25 @@ fn table(cluster: &Cluster, host: &ClusterHost, all: &[FilteredPort<'_>]) -> Str
     own.sort_by_key(|port| (port.ports, port.protocol));
     let mut sets: BTreeSet<&str> = own.iter().flat_map(|port| &port.roles).copied().collect();
     sets.extend(own.iter().filter(|port| port.binds_one_address).map(|port| port.role.name.as_str()));
+    let runs_tasks = cluster.roles_of(host).any(|role| role.runs_tasks());
+    let to_executors = || runs_tasks.then(|| "goto executors".to_owned());
+    let mut chains = if runs_tasks { chain("executors", Vec::new()) } else { String::new() };
     let closed = own.iter().filter(|port| !port.admits_local_tasks);
-    let mut chains = chain("local_tasks", closed.map(rejection).collect());
-    chains += &chain("input", input(host, &own));
-    if cluster.roles_of(host).any(|role| role.runs_tasks()) {
-        let closed = all.iter().filter(|port| !port.admits_remote_tasks);
-        sets.extend(closed.clone().map(|port| port.role.name.as_str()));
-        let root_only = all.iter().filter(|port| port.is_root_only_on(host));
-        let (mut forward, mut output) = (hook("forward"), hook("output"));
-        forward.extend(outbound(host, closed));
-        output.push("oifname != \"lo\" meta skuid != 0 goto local_users".to_owned());
-        chains += &chain("local_users", outbound(host, root_only));
-        chains += &chain("forward", forward);
-        chains += &chain("output", output);
+    chains += &chain("local_tasks", closed.map(rejection).chain(to_executors()).collect());
+    chains += &chain("input", input(host, &own).into_iter().chain(to_executors()).collect());
+
+    let closed = all.iter().filter(|port| !port.admits_remote_tasks);
+    sets.extend(closed.clone().map(|port| port.role.name.as_str()));
+    let mut users = admitted_users(cluster, host, &own, all);
+    users.extend(own.iter().filter(|port| port.is_private()).flat_map(|port| to_own_host(host, port)));
+    users.push("oifname \"lo\" accept".to_owned());
+    users.extend(outbound(host, closed.clone()));
+    chains += &chain("local_users", users);
+    if runs_tasks {
+        chains += &chain("forward", [hook("forward"), outbound(host, closed)].concat());
     }
+    chains +=
+        &chain("output", [hook("output"), vec!["meta skuid != 0 goto local_users".to_owned()]].concat());
     let sets: Vec<_> =
         sets.iter().map(|role| format!("    set role_{role} {{ type ipv4_addr; }}\n")).collect();
     format!(
@@ -99,10 +109,41 @@ fn input(host: &ClusterHost, own: &[FilteredPort<'_>]) -> Vec<String> {
     rules
 }
 
+/// The users who count as root. Only the host knows their IDs, and whom a unit runs as.
+fn admitted_users(
+    cluster: &Cluster,
+    host: &ClusterHost,
+    own: &[FilteredPort<'_>],
+    all: &[FilteredPort<'_>],
+) -> Vec<String> {
+    let clients = cluster.roles_of(host).filter(|role| {
+        let is_listed = all.iter().any(|port| port.roles.contains(role.name.as_str()));
+        role.name.as_str() != ROLE && (is_listed || !role.needs.is_empty())
+    });
+    let units = clients.flat_map(|role| &role.units).map(|unit| format!("admit unit {}", unit.name.value));
+    // The SSH user can become root anyway, and sshd opens a tunnel's connections as that user.
+    let operator =
+        host.ssh.user.as_deref().filter(|user| *user != "root" && own.iter().any(FilteredPort::is_private));
+    let users = words(host, "firewall_users").into_iter().chain(operator);
+    units.chain(users.map(|user| format!("admit user {user}"))).collect()
+}
+
+/// Rejects connections to one of the host's own ports, at any of its addresses.
+fn to_own_host(host: &ClusterHost, port: &FilteredPort<'_>) -> Vec<String> {
+    let ways = ["oifname \"lo\"".to_owned()]
+        .into_iter()
+        .chain(has_nat(host).then(|| format!("ip daddr {}", host.address)));
+    ways.map(|way| format!("{way} {} {}", matching(port), refusal(port))).collect()
+}
+
+fn words<'a>(host: &'a ClusterHost, variable: &str) -> Vec<&'a str> {
+    let listed = host.vars.get(variable).and_then(serde_json::Value::as_array);
+    listed.into_iter().flatten().filter_map(|word| word.as_str()).collect()
+}
+
 /// The inventory can only add interfaces: without Calico's, no executor with its own address could reach its agent.
 fn task_interfaces(host: &ClusterHost) -> Vec<&str> {
-    let listed = host.vars.get("firewall_task_interfaces").and_then(serde_json::Value::as_array);
-    let mut names: Vec<&str> = listed.into_iter().flatten().filter_map(|name| name.as_str()).collect();
+    let mut names = words(host, "firewall_task_interfaces");
     for name in ["cali*", "docker*"] {
         if !names.contains(&name) {
             names.push(name);
@@ -119,14 +160,18 @@ fn rejection(port: &FilteredPort<'_>) -> String {
     }
 }
 
-/// Rejects connections to `ports` on the other hosts, which would take them for the agent's own.
+/// Rejects connections to `ports` on the other hosts, which would take them for this host's own.
 fn outbound<'a>(host: &ClusterHost, ports: impl Iterator<Item = &'a FilteredPort<'a>>) -> Vec<String> {
     let rule = |port: &FilteredPort<'_>| {
-        let reject = if port.protocol == Protocol::Tcp { "reject with tcp reset" } else { REJECT_IPV4 };
-        format!("ip daddr @role_{} {} {reject}", port.role.name, matching(port))
+        format!("ip daddr @role_{} {} {}", port.role.name, matching(port), refusal(port))
     };
     let own = has_nat(host).then(|| format!("ip daddr {} accept", host.address));
     own.into_iter().chain(ports.map(rule)).collect()
+}
+
+/// The verdict for a connection that starts on this host.
+fn refusal(port: &FilteredPort<'_>) -> &'static str {
+    if port.protocol == Protocol::Tcp { "reject with tcp reset" } else { REJECT_IPV4 }
 }
 
 fn hook(name: &str) -> Vec<String> {

@@ -5,7 +5,6 @@
 
 mod context;
 mod firewall;
-mod former_names;
 mod host;
 mod mirrors;
 mod mounts;
@@ -14,4 +13,4 @@ mod templates;
 
 pub use context::{Item, RoleContext};
 pub use host::{render, render_round};
-pub use templates::{Templates, built_in_library, library};
+pub use templates::{Templates, built_in_library};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
-use super::{context, former_names};
+use super::context;
 use crate::roles::{Catalogue, Role};
 use crate::shell::{Library, RUNS_IN};
 use data::template::{Shape, Template};
@@ -16,11 +16,6 @@ pub struct Templates {
     by_name: BTreeMap<String, RoleTemplate>,
     /// The functions in `templates/lib/`.
     pub(super) library: Library,
-    /// Notes about uses of deprecated context names.
-    notes: Diagnostics,
-    /// Whether any template needs the deprecated names in the template context. This flag is stored because computing
-    /// it takes longer than rendering a host.
-    pub(super) has_former_names: bool,
 }
 
 /// A template and the parts of the context that it reads.
@@ -72,14 +67,8 @@ impl Templates {
     /// # Errors
     /// All errors in all templates.
     pub fn load(data: &Data, roles: &Catalogue) -> Result<Self, Diagnostics> {
-        let mut templates = Self {
-            by_name: BTreeMap::new(),
-            library: library(data),
-            notes: Diagnostics::new(),
-            has_former_names: false,
-        };
-        let mut notes = Diagnostics::new();
         let mut diagnostics = Diagnostics::new();
+        let mut templates = Self { by_name: BTreeMap::new(), library: library(data, &mut diagnostics) };
         let mut broken = Vec::new();
         for role in roles.iter() {
             let shape = context::shape(role, roles);
@@ -111,23 +100,16 @@ impl Templates {
                 }
                 if let Some(RoleTemplate { template, .. }) = templates.get(name) {
                     let shape = if has_item { &shape } else { &shape_without_item };
-                    check_names(template, shape, &mut diagnostics, &mut notes);
+                    diagnostics.extend(template.unknown_names(shape));
                 }
             }
         }
-        let mut texts = templates.by_name.values().map(|it| it.template.source().text());
-        let has_former_names = !notes.is_empty() || texts.any(former_names::may_read);
-        diagnostics.or(Self { notes: notes.sorted(), has_former_names, ..templates })
-    }
-
-    /// A note for each use of a deprecated context name, with its replacement.
-    pub fn notes(&self) -> &Diagnostics {
-        &self.notes
+        diagnostics.or(templates)
     }
 
     /// All names that the templates of a role can use.
     pub fn shape(role: &Role, roles: &Catalogue) -> Shape {
-        former_names::shape(context::shape(role, roles))
+        context::shape(role, roles)
     }
 
     /// Finds a template by name.
@@ -140,42 +122,29 @@ impl Templates {
     }
 }
 
-/// Adds the unknown names in a template to `diagnostics`, and its deprecated names to `notes`.
-fn check_names(template: &Template, shape: &Shape, diagnostics: &mut Diagnostics, notes: &mut Diagnostics) {
-    let unknown = template.unknown_names(shape);
-    if unknown.is_empty() {
-        return;
+/// Loads the shell functions in `templates/lib/` that scripts can call.
+fn library(data: &Data, diagnostics: &mut Diagnostics) -> Library {
+    let mut files = Vec::new();
+    for path in data.below("templates/lib").filter(|path| path.extension() == Some("sh")) {
+        match data.text(path) {
+            Err(DataError::NotText(diagnostic)) => diagnostics.push(diagnostic),
+            source => files.extend(source),
+        }
     }
-    let wrong = template.unknown_names(&former_names::shape(shape.clone()));
-    let at = |all: &Diagnostics, one: &Diagnostic| all.iter().find(|other| other.place == one.place).cloned();
-    notes.extend(unknown.iter().filter(|name| at(&wrong, name).is_none()).map(former_names::note));
-    // `unknown` and `wrong` come from the same check, run without and with the deprecated names. If both have an error
-    // at the same location, use the one from `unknown`, because its help never suggests a deprecated name.
-    diagnostics.extend(wrong.into_iter().map(|diagnostic| at(&unknown, &diagnostic).unwrap_or(diagnostic)));
-}
-
-/// Loads the shell functions in `templates/lib/` that scripts can call. An operator's copy of a file replaces only the
-/// functions that it defines, since it may be older than the scripts.
-pub fn library(data: &Data) -> Library {
-    let built_in = Data::built_in();
-    let paths = || data.below("templates/lib").filter(|path| path.extension() == Some("sh"));
-    let originals =
-        paths().filter(|path| !data.is_built_in(path)).filter_map(|path| built_in.bytes(path).ok());
-    let files = originals.chain(paths().filter_map(|path| data.bytes(path).ok()));
-    let files: Vec<_> = files.map(String::from_utf8_lossy).collect();
-    Library::new(files.iter().map(|file| file.trim_start_matches('\u{feff}')))
+    Library::new(files.iter().map(Source::text))
 }
 
 /// The library without the operator's additions.
 pub fn built_in_library() -> &'static Library {
-    static LIBRARY: LazyLock<Library> = LazyLock::new(|| library(&Data::built_in()));
+    static LIBRARY: LazyLock<Library> = LazyLock::new(|| library(&Data::built_in(), &mut Diagnostics::new()));
     &LIBRARY
 }
 
 fn load(data: &Data, name: &str, place: &Place, is_script: bool) -> Result<Template, Diagnostic> {
     let path = format!("templates/{name}");
     let source = data.text(&path).map_err(|error| match error {
-        DataError::Missing(_) => {
+        DataError::NotText(diagnostic) => diagnostic,
+        _ => {
             let names: Vec<&str> = data
                 .below("templates")
                 .filter_map(|path| path.strip_prefix("templates").ok())
@@ -187,7 +156,6 @@ fn load(data: &Data, name: &str, place: &Place, is_script: bool) -> Result<Templ
                 names,
             ))
         }
-        _ => Diagnostic::new(place, format!("template `{name}` is not a text file")).help("save it as UTF-8"),
     })?;
     // Only built-in scripts are known to be safe in a shared shell. The replacement keeps the positions of errors.
     if is_script && source.text().contains(RUNS_IN) && !data.is_built_in(&path) {
@@ -201,11 +169,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_copy_of_a_library_file_keeps_the_functions_that_it_lacks() {
-        let mut data = Data::built_in();
-        data.insert("templates/lib/http.sh", "http_ask() { own; }\n");
-        let script = library(&data).link("http_get");
-        assert!(script.starts_with("http_ask() { own; }\nhttp_get() {"), "{script}");
+    fn a_library_file_is_decoded_like_any_template() {
+        let (mut data, mut diagnostics) = (Data::built_in(), Diagnostics::new());
+        data.insert("templates/lib/own.sh", "\u{feff}own() { true; }\r\n");
+        data.insert("templates/lib/wrong.sh", "w\0r\0");
+        let script = library(&data, &mut diagnostics).link("own");
+        assert!(script.starts_with("own() { true; }\n"), "{script}");
+        assert!(
+            diagnostics.to_string().contains("wrong.sh:1:2: the file is not valid UTF-8"),
+            "{diagnostics}"
+        );
     }
 
     #[test]

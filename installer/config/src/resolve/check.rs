@@ -106,8 +106,7 @@ pub(super) fn packages(cluster: &Cluster, inventory: &Inventory, diagnostics: &m
 
 /// Checks each host against its roles: role dependencies, variables, ports, settings and conflicts.
 ///
-/// Errors are added to `diagnostics`. The return value holds notes about settings that work but have a preferred
-/// replacement.
+/// Errors are added to `diagnostics`. The return value holds the notes.
 pub(super) fn placement(
     cluster: &Cluster,
     inventory: &Inventory,
@@ -149,9 +148,10 @@ pub(super) fn placement(
         if asked.roles.iter().all(is_known) {
             attributes(cluster, host, asked, diagnostics);
         }
+        switched_off(cluster, host, diagnostics);
         ports(cluster, host, diagnostics);
         let valid = diagnostics.len();
-        settings::check(cluster, host, diagnostics, &mut notes);
+        settings::check(cluster, host, diagnostics);
         if diagnostics.len() == valid {
             conflicts.check(host, diagnostics);
         }
@@ -396,6 +396,18 @@ impl ClusterHost {
     }
 }
 
+/// Reports a role that the host has although a variable turns it off.
+fn switched_off(cluster: &Cluster, host: &ClusterHost, diagnostics: &mut Diagnostics) {
+    let includes = cluster.roles_of(host).flat_map(|role| &role.includes);
+    for include in includes.filter(|include| !host.vars.enables(include)) {
+        let Some(role) = host.roles.iter().find(|role| role.value == include.role.value) else { continue };
+        let Some(switch) = &include.enabled_by else { continue };
+        let message = format!("the host has the role `{}`, but `{}` turns it off", role.value, switch.value);
+        let help = format!("remove the role from `roles`, or set `{}` only for other hosts", switch.value);
+        diagnostics.push(Diagnostic::new(&role.place, message).help(help));
+    }
+}
+
 /// Requires the role `state-copy` on all masters or on none.
 fn state_copy(cluster: &Cluster, diagnostics: &mut Diagnostics) {
     let masters = || cluster.with_role("mesos-master");
@@ -405,7 +417,7 @@ fn state_copy(cluster: &Cluster, diagnostics: &mut Diagnostics) {
             "`{}` is missing the role `state-copy`, which `{}` has, so names would freeze while it leads",
             without.name, with.name
         );
-        let help = "add \"state-copy\" to the `roles` of every master, or remove it from all";
+        let help = "add \"state-copy\" to this host's `roles`, or turn it off on all masters with `state_copy = false`";
         diagnostics.push(Diagnostic::new(&without.place, message).help(help));
     }
 }

@@ -18,7 +18,7 @@ use model::{ContainerizerName, VarName};
 #[derive(Serialize)]
 struct Context<'a> {
     containerizers: &'a BTreeSet<ContainerizerName>,
-    /// Whether `[access] secrets` is set, so that services have credentials.
+    /// Whether services have credentials, which `[access] secrets = false` turns off.
     has_secrets: bool,
     /// The ports that the host's agent offers to tasks.
     offered: Vec<String>,
@@ -45,9 +45,9 @@ impl<'a> Conflicts<'a> {
         let roles = self.cluster.roles_of(host);
         for (role, conflict) in roles.flat_map(|role| role.conflicts.iter().map(move |one| (role, one))) {
             let mut settings = conflict.at.iter().map(|setting| &setting.value);
-            let Some(place) = settings.clone().find_map(|setting| self.place(host, setting)) else {
-                continue;
-            };
+            let written = settings.clone().find_map(|setting| self.place(host, setting));
+            let has_default = || settings.clone().any(|setting| entry(host, setting).is_some());
+            let Some(place) = written.or_else(|| has_default().then_some(&host.place)) else { continue };
             // Skip the rule if one of its settings has an invalid value. That value has already been reported, and was
             // replaced by the default.
             if settings.any(|setting| self.is_invalid(host, &setting.var)) {
@@ -73,10 +73,10 @@ impl<'a> Conflicts<'a> {
     }
 
     /// The source location of a setting in the inventory.
-    fn place(&self, host: &'a ClusterHost, Setting { var, key }: &'a Setting) -> Option<&'a Place> {
-        match key {
-            Some(key) => host.vars.get(var)?.get(key).and_then(|_| host.place_of(self.cluster, var, key)),
-            None => host.written(self.cluster, var).map(|value| &value.place),
+    fn place(&self, host: &'a ClusterHost, setting: &'a Setting) -> Option<&'a Place> {
+        match &setting.key {
+            Some(key) => entry(host, setting).and_then(|_| host.place_of(self.cluster, &setting.var, key)),
+            None => host.written(self.cluster, &setting.var).map(|value| &value.place),
         }
     }
 
@@ -102,6 +102,11 @@ impl<'a> Conflicts<'a> {
             vars: host.vars.seen_by(role, &self.cluster.roles, conflict.vars.as_ref()),
         }
     }
+}
+
+/// The value of a setting that is a key in a table.
+fn entry<'a>(host: &'a ClusterHost, Setting { var, key }: &Setting) -> Option<&'a Json> {
+    host.vars.get(var)?.get(key.as_ref()?)
 }
 
 /// Reports unknown names in the message templates of `[[conflicts]]` rules.

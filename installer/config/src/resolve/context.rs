@@ -31,8 +31,6 @@ pub struct ClusterContext<'a> {
     pub calico_hosts: String,
     /// The agents' ports, and Mesos' default one.
     pub agent_ports: Vec<u16>,
-    /// The names of the built-in templates that are overridden by a copy, which may be from an earlier version.
-    pub copied_templates: &'a [String],
 }
 
 /// A host as templates see it, both as `host` and as an element of `cluster.hosts`.
@@ -74,7 +72,6 @@ impl<'a> ClusterContext<'a> {
             tls: cluster.tls,
             calico_hosts: cluster.calico_hosts(),
             agent_ports: cluster.agent_ports().into_iter().collect(),
-            copied_templates: &cluster.roles.copied_templates,
             hosts: cluster.hosts.iter().map(HostContext::new).collect(),
         }
     }

@@ -17,6 +17,9 @@ use model::{HostName, PortRange, RoleName};
 /// The roles that hosts have lost in the inventory, but still run. The firewall honours them until they have stopped.
 pub type LeavingRoles = BTreeMap<HostName, BTreeSet<RoleName>>;
 
+/// The roles whose services show secrets or the cluster's state without a login.
+const PRIVATE_ROLES: [&str; 4] = ["etcd", "mesos-master", "state-copy", "zookeeper"];
+
 /// A port that the nftables firewall closes to all but its clients.
 #[derive(Debug)]
 pub struct FilteredPort<'a> {
@@ -58,12 +61,9 @@ impl FilteredPort<'_> {
         !self.roles.contains(ROLE) && self.roles.iter().any(|role| host.has(role))
     }
 
-    /// Whether `agent` keeps its users other than root from this port on other hosts. It cannot if it runs one of the
-    /// service's peers, because ZooKeeper, etcd and `state-copy` do not run as root.
-    pub fn is_root_only_on(&self, agent: &ClusterHost) -> bool {
-        let role = self.role.name.as_str();
-        let is_peer = (self.role.ensemble.is_some() || role == "state-copy") && agent.has(role);
-        !self.admits_remote_tasks && !is_peer
+    /// Whether the port is closed to ordinary users even on its own host.
+    pub fn is_private(&self) -> bool {
+        !self.admits_local_tasks && PRIVATE_ROLES.contains(&self.role.name.as_str())
     }
 }
 
@@ -221,7 +221,7 @@ pub(super) fn check(cluster: &Cluster, diagnostics: &mut Diagnostics) {
             true => filtered_ssh(cluster, host),
             false => Some(
                 Diagnostic::new(&host.place, format!("the role `{ROLE}` cannot be assigned to single hosts"))
-                    .help("remove the role, and set `firewall = \"nftables\"` in `[access]`"),
+                    .help("remove the role, and remove `firewall` from `[access]`"),
             ),
         }
     }));

@@ -6,12 +6,12 @@ use std::sync::Arc;
 use ipnet::Ipv4Net;
 
 use super::{
-    Cluster, ClusterHost, Exports, WrittenVars, agent_names, check, conflicts, ensemble, exports, external,
-    firewall, mirrors, policy, vars,
+    Cluster, ClusterHost, Exports, HostVars, WrittenVars, agent_names, check, conflicts, derived, ensemble,
+    exports, external, firewall, mirrors, policy, vars,
 };
 use crate::desired::firewall::{PACKAGE, ROLE};
 use crate::inventory::{FirewallKind, Host, Inventory, Tls};
-use crate::roles::{Catalogue, Role, applies};
+use crate::roles::{Catalogue, Include, Role, applies};
 use model::diagnostic::{Diagnostics, Spanned};
 use model::{ContainerizerName, RoleName};
 
@@ -34,16 +34,18 @@ impl Resolved {
         let mut hosts: Vec<ClusterHost> = inventory
             .hosts
             .iter()
-            .map(|host| ClusterHost {
+            .map(|host| (host, values.of(host, inventory, &roles, &mut diagnostics)))
+            .map(|(host, vars)| ClusterHost {
                 name: host.name.clone(),
                 agent_name: host.name.to_string(),
                 address: host.address,
                 listen: host.listen.unwrap_or(host.address),
                 groups: host.groups.clone(),
-                roles: expand(host, inventory, &roles),
+                roles: expand(host, &vars, inventory, &roles),
+                listed_roles: host.roles.iter().map(|role| role.value.clone()).collect(),
                 containerizers: host.containerizers.clone(),
                 attributes: attributes(host, inventory),
-                vars: values.of(host, inventory, &roles, &mut diagnostics),
+                vars,
                 written: Arc::clone(&host.vars),
                 ssh: host.ssh.clone(),
                 numbers: BTreeMap::new(),
@@ -52,6 +54,7 @@ impl Resolved {
                 place: host.place.clone(),
             })
             .collect();
+        derived::fill(&mut hosts);
         let roles = roles.without_unused_needs(|role| {
             inventory.external.contains_key(role) || hosts.iter().any(|host| host.has(role.as_str()))
         });
@@ -89,6 +92,7 @@ impl Resolved {
             policy: Arc::default(),
             exports: Exports::new(),
             vars: values.cluster.clone(),
+            omitted: inventory.omitted.clone(),
             written: WrittenVars {
                 all: inventory.vars.clone(),
                 groups: inventory
@@ -176,14 +180,17 @@ fn access(inventory: &Inventory) -> Vec<Ipv4Net> {
 }
 
 /// All roles of a host in dependency order: those assigned in the inventory, and those that they include.
-fn expand(host: &Host, inventory: &Inventory, roles: &Catalogue) -> Vec<Spanned<RoleName>> {
+fn expand(host: &Host, vars: &HostVars, inventory: &Inventory, roles: &Catalogue) -> Vec<Spanned<RoleName>> {
     let mut all: Vec<Spanned<RoleName>> = Vec::new();
     // The firewall is the first role, so that it starts before the services and stops after them.
     if inventory.access.firewall.kind == FirewallKind::Nftables && !host.roles.is_empty() {
         all.extend(roles.get(ROLE).map(|role| Spanned::new(role.name.clone(), host.place.clone())));
     }
+    let is_chosen = |include: &Include| {
+        applies(include.containerizer.as_ref(), &host.containerizers) && vars.enables(include)
+    };
     for asked in &host.roles {
-        for role in roles.with_included(&asked.value, &host.containerizers) {
+        for role in roles.with_chosen(&asked.value, &is_chosen) {
             // External services are not installed.
             let is_external = inventory.external.contains_key(&role.name);
             if !is_external && !all.iter().any(|known| known.value == role.name) {

@@ -8,6 +8,7 @@ mod collisions;
 mod conflicts;
 mod context;
 mod credentials;
+mod derived;
 mod ensemble;
 mod exports;
 mod external;
@@ -27,6 +28,7 @@ pub use check::check_release;
 pub use collisions::is_volatile;
 pub use context::{ClusterContext, HostContext};
 pub use credentials::{Certificate, Credentials, ExternalCredentials, Unsigned};
+pub use derived::{agents_at_one_second, shortest_dns_refresh};
 pub(crate) use ensemble::shape as shape_of_ensembles;
 pub use ensemble::{Ensemble, Ensembles, ListedMember, Member, majority};
 pub use exports::Exports;
@@ -125,6 +127,8 @@ pub struct Cluster {
     pub(crate) vars: HostVars,
     /// The variables of `[vars]` and of groups, with their source locations.
     pub(crate) written: WrittenVars,
+    /// The protections' keys in `[access]` and `[tls]` that the inventory omits, as in `tls.mode`.
+    pub omitted: BTreeSet<&'static str>,
     /// The certificates for connecting to external services, by role. The map is empty until the certificate files have
     /// been read.
     pub external: BTreeMap<RoleName, ExternalCredentials>,
@@ -165,6 +169,8 @@ pub struct ClusterHost {
     /// All roles of the host in dependency order: the roles assigned in the inventory, and the roles that those
     /// include. Each role carries the source location of the inventory entry that caused the host to have it.
     pub roles: Vec<Spanned<RoleName>>,
+    /// The roles that the inventory itself assigns to the host.
+    pub listed_roles: Vec<RoleName>,
     pub containerizers: BTreeSet<ContainerizerName>,
     /// The host's agent attributes, which frameworks can use to select agents.
     pub attributes: BTreeMap<String, String>,
@@ -298,12 +304,7 @@ impl ClusterHost {
     }
 
     /// The source location of the entry `key` in the map or list variable `var`, as it applies to this host.
-    pub(crate) fn place_of<'a>(
-        &'a self,
-        cluster: &'a Cluster,
-        var: &'a VarName,
-        key: &str,
-    ) -> Option<&'a Place> {
+    pub fn place_of<'a>(&'a self, cluster: &'a Cluster, var: &'a VarName, key: &str) -> Option<&'a Place> {
         self.all_written(cluster, var).find_map(|value| match &value.kind {
             Kind::Table(table) => table.get(key).map(|entry| &entry.key.place),
             Kind::List(items) => {

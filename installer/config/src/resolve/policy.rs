@@ -214,6 +214,14 @@ impl Resolver<'_> {
                 .into_iter()
                 .map(|error| Diagnostic::new(&place(error.span), error.message).help(error.help)),
         );
+        // This is no syntax error, because stored policies may have such a rule.
+        if let Some(cidr) = rule.ipv6() {
+            let message = format!(
+                "this rule would match every IPv4 address: Felix ignores `cidr {cidr}` for IPv4 packets"
+            );
+            let help = "remove the rule: tasks have only IPv4 addresses";
+            self.diagnostics.extend([Diagnostic::new(&text.place, message).help(help)]);
+        }
         for (group, span) in &groups {
             self.check_group(group, &place(span.clone()));
         }

@@ -10,13 +10,8 @@ use crate::roles::{Accepts, Each, Role, RoleFlagDirectory, SettingKind, VarKind,
 use model::VarName;
 use model::diagnostic::{Diagnostic, Diagnostics, list, suggestion};
 
-/// Checks the settings that the inventory defines for a host's programs, and adds the errors and notes.
-pub(super) fn check(
-    cluster: &Cluster,
-    host: &ClusterHost,
-    diagnostics: &mut Diagnostics,
-    notes: &mut Diagnostics,
-) {
+/// Checks the settings that the inventory defines for a host's programs, and adds the errors.
+pub(super) fn check(cluster: &Cluster, host: &ClusterHost, diagnostics: &mut Diagnostics) {
     let roles = || cluster.roles_of(host);
     for (role, (var, variable)) in roles().flat_map(|role| role.vars.iter().map(move |var| (role, var))) {
         let settings: Vec<(&str, Cow<'_, Json>)> = match host.vars.get(var) {
@@ -48,7 +43,6 @@ pub(super) fn check(
             let accepts = &variable.accepts;
             let given = Given { cluster, host, role, directory, accepts, var, variable, name, value };
             diagnostics.extend(given.diagnostic(roles()));
-            notes.extend(given.note());
         }
     }
 }
@@ -88,38 +82,6 @@ struct Given<'a> {
 }
 
 impl Given<'_> {
-    /// Returns a note if the inventory passes a setting directly to the program although the role offers a replacement
-    /// for it, such as a variable. There is a note only if the setting still works.
-    fn note(&self) -> Option<Diagnostic> {
-        let Self { cluster, host, variable, var, name, .. } = self;
-        let (given, source) =
-            entry(variable, name).filter(|(given, _)| variable.tolerated.contains(*given))?;
-        let works = match (given.strip_suffix('*'), cluster.roles.variable(source)) {
-            (Some(beginning), Some(other)) => {
-                let option = name.strip_prefix(beginning)?.to_lowercase();
-                let is_twice = host.vars.get(source.as_str())?.get(&option).is_some();
-                other.accepts.kind(&option).is_some() && entry(other, &option).is_none() && !is_twice
-            }
-            // The name is a different spelling of a known setting. The program ignores such spellings, so the setting
-            // does not work.
-            (None, _) if given != name => false,
-            (None, Some(_)) => host.written(cluster, &source.parse().ok()?).is_none(),
-            (_, None) => true,
-        };
-        let place = host.place_of(cluster, var, name).unwrap_or(&host.place);
-        let help = instead(cluster, variable, name).filter(|_| works)?;
-        Some(
-            Diagnostic::new(
-                place,
-                format!(
-                    "`{name}` is passed on to the program, but this tool ignores it when it configures \
-                     and checks the cluster"
-                ),
-            )
-            .help(help),
-        )
-    }
-
     fn diagnostic<'a>(&self, roles: impl Iterator<Item = &'a Role>) -> Option<Diagnostic> {
         let Self { accepts, name, value, variable, .. } = self;
         let release = &self.cluster.release;
@@ -129,7 +91,7 @@ impl Given<'_> {
             Some(Diagnostic::new(place, message).help(help))
         };
         if let Some(help) = instead(self.cluster, variable, name) {
-            return wrong(format!("`{name}` cannot be set here"), help).filter(|_| self.note().is_none());
+            return wrong(format!("`{name}` cannot be set here"), help);
         }
         // Show the name in the program's own syntax.
         let written = match variable.kind {

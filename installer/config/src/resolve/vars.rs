@@ -8,7 +8,7 @@ use std::sync::Arc;
 use serde_json::{Map, Value as Json};
 
 use crate::inventory::{Host, Inventory, InventoryFile, Pattern, Vars, only_for_hosts};
-use crate::roles::{Catalogue, Role, Scope, Variable, service_of};
+use crate::roles::{Catalogue, Include, Role, Scope, Variable, service_of};
 use model::diagnostic::{
     Diagnostic, Diagnostics, Entry, Kind, Spanned, Table, Value, belongs_to, suggestion,
 };
@@ -49,6 +49,12 @@ impl HostVars {
     /// The variables among `names` that the host or its groups override.
     pub(crate) fn own(&self, names: &BTreeSet<String>) -> Vec<(&VarName, &Json)> {
         self.own.iter().filter(|(name, _)| names.contains(name.as_str())).collect()
+    }
+
+    /// Whether a role's `include` applies, as far as variables decide that.
+    pub(super) fn enables(&self, include: &Include) -> bool {
+        let value = include.enabled_by.as_ref().and_then(|switch| self.get(&switch.value));
+        value.is_none_or(|value| *value != false && *value != 0)
     }
 
     /// Replaces the value of a variable.
@@ -102,8 +108,8 @@ impl Values {
             .filter_map(|(name, variable)| Some((name.clone(), variable.default.clone()?)))
             .collect();
         for (name, value) in check.all(&inventory.vars, Owner::Cluster, diagnostics) {
-            // A map in `[vars]` replaces the role's default map instead of being merged with it.
-            cluster.insert(name, merged(Json::Null, &value, false));
+            let default = cluster.remove(&name).unwrap_or_default();
+            cluster.insert(name, merged(default, &value, false));
         }
         let groups = inventory
             .groups
@@ -164,7 +170,7 @@ fn merged(old: Json, new: &Json, is_inner: bool) -> Json {
 
 /// The help for an empty string that is meant to remove an inherited value, when there is no such value.
 const NOTHING_INHERITED: &str = "give the key a value, or remove it: \"\" only removes a value \
-     inherited from `[vars]` or a group, and neither sets this key";
+     inherited from the role's default, `[vars]` or a group, and none of them sets this key";
 
 struct Check<'a> {
     inventory: &'a Inventory,
@@ -270,12 +276,10 @@ impl Check<'_> {
         name: &Spanned<VarName>,
         entries: &[&Entry],
     ) -> Vec<Diagnostic> {
-        if matches!(owner, Owner::Cluster) {
-            return Vec::new();
-        }
         let is_idle = |entry: &&&Entry| {
             entry.value.is_empty_text()
                 && !entry.key.starts_with('?')
+                && !self.inventory.removals.contains(&entry.value.place)
                 && !self.is_inherited(owner, name, Some(entry.key.as_str()))
         };
         let diagnostic = |entry: &&Entry| {

@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use super::references;
 use super::{
-    Each, HostKind, PathRef, PortRef, Role, RoleContainerizer, RoleExport, RoleHealth, Scope, SysctlValue,
-    VarKind, Variable, applies,
+    Each, HostKind, Include, PathRef, PortRef, Role, RoleContainerizer, RoleExport, RoleHealth, Scope,
+    SysctlValue, VarKind, Variable, applies,
 };
-use data::Data;
 use data::release::{Packages, Releases};
-use model::diagnostic::{Diagnostic, Diagnostics, Place, Source, Spanned, list, suggestion};
+use data::{Data, DataError};
+use model::diagnostic::{Diagnostic, Diagnostics, Place, Spanned, list, suggestion};
 use model::{ContainerizerName, RoleName, VarName};
 
 /// All roles by name.
@@ -21,8 +21,6 @@ pub struct Catalogue {
     pub(crate) releases: Releases,
     /// The optional dependencies that the cluster does not use, as pairs of the dependent role and the needed one.
     pub unused_needs: Vec<(RoleName, RoleName)>,
-    /// The built-in templates that the operator has overridden.
-    pub(crate) copied_templates: Vec<String>,
 }
 
 impl Catalogue {
@@ -33,24 +31,19 @@ impl Catalogue {
     pub fn load(data: &Data) -> Result<Self, Diagnostics> {
         let mut roles = BTreeMap::new();
         let mut diagnostics = Diagnostics::new();
-        let built_in = Data::built_in();
         for path in data.below("roles").filter(|path| path.extension() == Some("toml")) {
-            let Ok(source) = data.text(path) else {
-                let source = Source::new(path.as_str(), "");
-                diagnostics.push(
-                    Diagnostic::new(&source.place(0..0), "the role file is not a text file")
-                        .help("save it as UTF-8"),
-                );
-                continue;
+            let source = match data.text(path) {
+                Ok(source) => source,
+                Err(DataError::NotText(diagnostic)) => {
+                    diagnostics.push(diagnostic);
+                    continue;
+                }
+                Err(_) => continue,
             };
             match path.file_stem().unwrap_or_default().parse::<RoleName>() {
                 Ok(name) => {
-                    let (mut role, found) = Role::read(name.clone(), &source);
+                    let (role, found) = Role::read(name.clone(), &source);
                     diagnostics.extend(found);
-                    let original = built_in.text(path).ok().filter(|it| it.text() != source.text());
-                    if let (Some(copy), Some(original)) = (&mut role, original) {
-                        copy.complete_from(&original);
-                    }
                     roles.extend(role.map(|role| (name, role)));
                 }
                 Err(error) => diagnostics.push(
@@ -59,12 +52,7 @@ impl Catalogue {
                 ),
             }
         }
-        let copies =
-            built_in.below("templates").filter(|path| data.bytes(path).ok() != built_in.bytes(path).ok());
-        let copied_templates =
-            copies.filter_map(|path| Some(path.strip_prefix("templates").ok()?.to_string())).collect();
-        let catalogue =
-            Self { roles, releases: Releases::new(data), unused_needs: Vec::new(), copied_templates };
+        let catalogue = Self { roles, releases: Releases::new(data), unused_needs: Vec::new() };
         if diagnostics.is_empty() {
             diagnostics.extend(catalogue.check());
         }
@@ -72,7 +60,8 @@ impl Catalogue {
     }
 
     /// Removes the parts of each role that do not apply to the release, whose package versions are in `packages`. These
-    /// are the `includes`, `needs` and `files` entries whose `when` condition is false.
+    /// are the `includes`, `needs` and `files` entries whose `when` condition is false, and the default settings
+    /// that its programs do not support.
     pub(crate) fn restricted_to(mut self: Arc<Self>, packages: &Packages) -> Arc<Self> {
         if self.iter().any(Role::depends_on_release) {
             Arc::make_mut(&mut self).roles.values_mut().for_each(|role| role.restrict_to(packages));
@@ -118,25 +107,28 @@ impl Catalogue {
 
     /// `role` and all roles that it includes transitively, with included roles first.
     pub fn with_included(&self, role: &RoleName, containerizers: &BTreeSet<ContainerizerName>) -> Vec<&Role> {
+        self.with_chosen(role, &|include| applies(include.containerizer.as_ref(), containerizers))
+    }
+
+    /// Like [`Self::with_included`], but follows only the includes that `is_chosen` accepts.
+    pub(crate) fn with_chosen(&self, role: &RoleName, is_chosen: &dyn Fn(&Include) -> bool) -> Vec<&Role> {
         let mut found = Vec::new();
-        self.collect(role, containerizers, &mut found);
+        self.collect(role, is_chosen, &mut found);
         found
     }
 
     fn collect<'a>(
         &'a self,
         name: &RoleName,
-        containerizers: &BTreeSet<ContainerizerName>,
+        is_chosen: &dyn Fn(&Include) -> bool,
         found: &mut Vec<&'a Role>,
     ) {
         let Some(role) = self.get(name.as_str()) else { return };
         if found.iter().any(|known| known.name == role.name) {
             return;
         }
-        for include in &role.includes {
-            if applies(include.containerizer.as_ref(), containerizers) {
-                self.collect(&include.role, containerizers, found);
-            }
+        for include in role.includes.iter().filter(|include| is_chosen(include)) {
+            self.collect(&include.role, is_chosen, found);
         }
         found.push(role);
     }
@@ -327,6 +319,9 @@ impl Catalogue {
         for identity in role.units.iter().filter_map(|unit| unit.identity.as_ref()) {
             diagnostics.extend(misused(&identity.below, &identity.below.place, &[VarKind::Path]));
         }
+        for switch in role.includes.iter().flat_map(|include| &include.enabled_by) {
+            diagnostics.extend(misused(switch, &switch.place, &[VarKind::Bool, VarKind::Integer]));
+        }
         for when in role.conditions() {
             diagnostics.extend(misused(when, &when.place, &[VarKind::Bool]));
         }
@@ -403,55 +398,4 @@ impl Catalogue {
 pub(crate) fn unknown_containerizer(name: &Spanned<ContainerizerName>, roles: &Catalogue) -> Diagnostic {
     let known = roles.containerizers().map(|known| known.name.as_str());
     Diagnostic::unknown(&name.place, "containerizer", name.as_str(), known)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_older_copy_of_a_role_gets_the_variables_and_exports_that_templates_use() {
-        let mut data = Data::built_in();
-        for path in ["roles/docker.toml", "roles/marathon.toml"] {
-            let text = data.text(path).unwrap().text().to_owned();
-            let is_older = |table: &&str| !table.contains("in_copies") && !table.contains("docker_log_max");
-            data.insert(path, Vec::from_iter(text.split("\n\n").filter(is_older)).join("\n\n"));
-        }
-        let roles = Catalogue::load(&data).unwrap();
-        assert!(roles.get("docker").unwrap().vars.contains_key("docker_log_max_size"));
-        assert!(roles.get("marathon").unwrap().exports.contains_key("registration"));
-    }
-
-    #[test]
-    fn an_older_copy_of_a_role_knows_the_text_that_needs_no_restart() {
-        for (own, added) in
-            [("", "$SOCKET_OPTIONS"), ("added_without_restart = ' own'", "own $SOCKET_OPTIONS")]
-        {
-            let (mut data, path) = (Data::built_in(), "roles/docker.toml");
-            let text = data.text(path).unwrap().text().to_owned();
-            let line = text.lines().find(|line| line.starts_with("added_without_restart")).unwrap();
-            data.insert(path, text.replace(line, own));
-            let roles = Catalogue::load(&data).unwrap();
-            let pattern = roles.get("docker").unwrap().files[0].added_without_restart.as_ref().unwrap();
-            assert!(pattern.extends("dockerd", &format!("dockerd {added}")), "{own}");
-        }
-    }
-
-    #[test]
-    fn an_older_copy_of_a_role_gets_the_files_that_templates_call() {
-        let count = |data: &Data| {
-            let roles = Catalogue::load(data).unwrap();
-            let files = roles.get("calico-mesos").unwrap().files.iter();
-            files.filter(|file| file.template.as_str() == "calico-mesos/isolator.py").count()
-        };
-        let (mut data, path) = (Data::built_in(), "roles/calico-mesos.toml");
-        let text = data.text(path).unwrap().text().to_owned();
-        data.insert(path, format!("{text}\n# Edited.\n"));
-        assert_eq!(count(&data), 1, "one that has the file does not get it twice");
-
-        let older: Vec<&str> = text.split("\n\n").filter(|table| !table.contains("isolator.py")).collect();
-        assert!(older.len() < text.split("\n\n").count());
-        data.insert(path, older.join("\n\n"));
-        assert_eq!(count(&data), 1);
-    }
 }

@@ -150,6 +150,8 @@ pub struct Include {
     pub containerizer: Option<Spanned<ContainerizerName>>,
     /// The role is included only if the release has a matching version of this package.
     pub when: Option<PackageCondition>,
+    /// The name of a variable of type bool or integer. The role is not included on hosts where it is false or 0.
+    pub enabled_by: Option<Spanned<VarName>>,
 }
 
 /// A role that this one depends on.

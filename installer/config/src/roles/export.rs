@@ -33,10 +33,6 @@ pub(crate) struct ExportSection {
     /// and `optional_packages`, hosts then get only these.
     #[serde(default)]
     pub(crate) selects_packages: bool,
-    /// For built-in roles: whether built-in templates use this export. If so, the export is added automatically to a
-    /// user's older copy of the role file that does not have it.
-    #[serde(default)]
-    pub(crate) in_copies: bool,
 }
 
 fn of_cluster() -> Scope {
@@ -58,9 +54,6 @@ pub struct RoleExport {
     pub first_host: bool,
     /// Whether hosts get only those of the role's packages that the value lists.
     pub selects_packages: bool,
-    /// Whether this export of a built-in role is also added to an operator's copy of the role file, if that copy is
-    /// older and does not define the export.
-    pub in_copies: bool,
 }
 
 impl RoleExport {
@@ -69,13 +62,13 @@ impl RoleExport {
     /// # Errors
     /// The template has a syntax error, or the keys contradict each other.
     pub(super) fn new(section: ExportSection) -> Result<Self, Diagnostic> {
-        let ExportSection { description, value, scope, first_host, selects_packages, in_copies } = section;
+        let ExportSection { description, value, scope, first_host, selects_packages } = section;
         if selects_packages && scope == Scope::Host {
             let message = "an export with `selects_packages` must have one value for the cluster";
             return Err(Diagnostic::new(&value.place, message).help("remove `scope`"));
         }
         let template = Template::parse_in(&value, &value.place)?;
         let vars = template.members("vars");
-        Ok(Self { description, vars, template, scope, first_host, selects_packages, in_copies })
+        Ok(Self { description, vars, template, scope, first_host, selects_packages })
     }
 }

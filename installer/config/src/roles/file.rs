@@ -18,10 +18,11 @@ pub struct RoleFile {
     /// If the file's name ends with `.json`, the output must be valid JSON.
     #[schemars(extend("examples" = ["web/web.conf"]))]
     pub template: Spanned<String>,
-    /// The path on the host. If `each` is set, `{{ item.key }}` in the path is replaced by the key of each map entry.
+    /// The path on the host.
     #[schemars(extend("examples" = ["/etc/web.conf"]))]
     pub path: Spanned<PathPattern>,
     /// Writes a file for each entry of a map: `host.attributes`, `registry_cas`, or `vars.NAME` of type map.
+    /// `{{ item.key }}` in the path is replaced by the entry's key.
     pub each: Option<Spanned<Each>>,
     /// The owner.
     #[schemars(extend("default" = "root"))]
@@ -55,11 +56,7 @@ pub struct RoleFile {
     /// must then contain no placeholders.
     #[serde(default)]
     pub restarts_nothing: bool,
-    /// For built-in roles: whether built-in templates call this file. If so, the file is added automatically to a
-    /// user's older copy of the role file that does not have it.
-    #[serde(default)]
-    pub in_copies: bool,
-    /// A regular expression for text that a newer version of the template added, and that running units do not need. If
+    /// A regular expression for text that running units do not need. If
     /// the old and the new file differ only in whether they contain this text, no unit is restarted.
     pub added_without_restart: Option<Pattern>,
     /// With `each`: turns boolean map entries into options without a value. For an entry that is `true`, this prefix is

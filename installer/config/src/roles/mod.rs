@@ -1,7 +1,7 @@
 //! Role files: the definition of roles as data. A new role needs a file, not Rust code.
 //!
-//! The types define the format, the schema and the reference. `docs/writing-a-role.md` explains how to write role
-//! files.
+//! The types define the format. `schema/role.rs` lists the public keys, which `docs/writing-a-role.md` explains. The
+//! others are internal: see their doc comments, and `docs/contributing/roles.md`.
 
 mod accepts;
 mod backup;
@@ -140,47 +140,13 @@ impl Role {
         (role, document.into_diagnostics())
     }
 
-    /// Completes an operator's copy of a built-in role file. `original` is the built-in file. If the copy is missing a
-    /// file, variable, export or optional dependency that the built-in templates require, the missing entry is taken
-    /// from `original`.
-    fn complete_from(&mut self, original: &Source) {
-        let (Some(original), _) = Self::read(self.name.clone(), original) else { return };
-        for (name, variable) in original.vars.into_iter().filter(|(_, variable)| variable.in_copies) {
-            self.vars.entry(name).or_insert(variable);
-        }
-        for (name, export) in original.exports.into_iter().filter(|(_, export)| export.in_copies) {
-            self.exports.entry(name).or_insert(export);
-        }
-        for need in original.definition.needs.into_iter().filter(|need| need.optional) {
-            if self.needs.iter().all(|own| own.role.value != need.role.value) {
-                self.definition.needs.push(need);
-            }
-        }
-        // Otherwise an update of a built-in template would restart the units of the copy.
-        for own in &mut self.definition.files {
-            let file =
-                original.definition.files.iter().find(|file| file.template.value == own.template.value);
-            let Some(added) = file.and_then(|file| file.added_without_restart.as_ref()) else { continue };
-            let known = own.added_without_restart.get_or_insert_with(|| added.clone());
-            if known != added
-                && let Some(both) = known.or(added)
-            {
-                *known = both;
-            }
-        }
-        for file in original.definition.files.into_iter().filter(|file| file.in_copies) {
-            if self.files.iter().all(|own| own.path.fixed() != file.path.fixed()) {
-                self.definition.files.push(file);
-            }
-        }
-    }
-
-    /// Whether any of the role's `includes`, `needs` or `files` entries has a `when` condition on the release's package
+    /// Whether any of the role's `includes`, `needs`, `files` or settings has a condition on the release's package
     /// versions.
     fn depends_on_release(&self) -> bool {
         self.includes.iter().any(|include| include.when.is_some())
             || self.needs.iter().any(|need| need.when.is_some())
             || self.files.iter().any(|file| file.when.is_some())
+            || self.vars.values().any(|variable| !variable.accepts.only_when.is_empty())
     }
 
     /// Drops the entries whose `when` condition does not hold for a release with these packages.
@@ -189,6 +155,11 @@ impl Role {
         self.definition.includes.retain(|include| holds(include.when.as_ref()));
         self.definition.needs.retain(|need| holds(need.when.as_ref()));
         self.definition.files.retain(|file| holds(file.when.as_ref()));
+        for Variable { default, declaration, .. } in self.vars.values_mut() {
+            if let Some(settings) = default.as_mut().and_then(|default| default.as_object_mut()) {
+                settings.retain(|name, _| holds(declaration.accepts.only_when.get(name)));
+            }
+        }
     }
 
     /// All packages that the role installs, including optional ones.

@@ -106,7 +106,7 @@ impl Check<'_> {
             let message = "`expect` must have at least one entry, each with exactly one condition";
             self.diagnostics.push(Diagnostic::new(&rule.about.place, message).help(
                 "in each entry, set exactly one of `is`, `on_one_host`, `same_everywhere`, `matches`, \
-                 `holds`, `holds_own`, `installed`, `line_for_each`, `sessions` and `address_of`",
+                 `holds`, `holds_own`, `installed`, `sessions` and `address_of`",
             ));
         }
         if let Some(port) = rule.port()
@@ -123,7 +123,7 @@ impl Check<'_> {
         rule.beside.iter().for_each(|role| self.role(role));
         rule.at.iter().for_each(|check| self.single_host_check(check));
         for expected in &rule.expect {
-            expected.line_for_each.iter().chain(&expected.sessions).for_each(|lines| self.role(&lines.role));
+            expected.sessions.iter().for_each(|sessions| self.role(&sessions.role));
             if let Some(wanted) = &expected.address_of {
                 self.role(&wanted.role);
                 wanted.found_by.iter().for_each(|check| self.single_host_check(check));

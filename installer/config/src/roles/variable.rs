@@ -59,10 +59,6 @@ pub struct Declaration {
     #[serde(default)]
     #[schemars(extend("examples" = [{ "port": "web_port" }]))]
     pub given: BTreeMap<String, String>,
-    /// Settings listed in `given` that earlier versions of the tool still passed on to the program. Setting one of them
-    /// produces a note instead of an error, unless the inventory also sets its replacement.
-    #[serde(default)]
-    pub tolerated: Vec<String>,
     /// The minimum of a number, or of the length of a list.
     pub min: Option<i64>,
     /// The maximum of a number, or of the prefix length of a network.
@@ -72,10 +68,6 @@ pub struct Declaration {
     /// The settings that the program accepts, for a table, a list of options or a list of words.
     #[serde(default)]
     pub accepts: Accepts,
-    /// For built-in roles: whether built-in templates use this variable. If so, the variable is added automatically to
-    /// a user's older copy of the role file that does not have it.
-    #[serde(default)]
-    pub in_copies: bool,
 }
 
 /// The scope of a variable's value.

@@ -128,13 +128,10 @@ pub struct Expectation {
     pub holds_own: Option<HostProperty>,
     /// The value is the installed version of this RPM package.
     pub installed: Option<PackageName>,
-    /// The value has one line for every other host that has the given role. Each line contains that host's address,
-    /// delimited by spaces or vertical bars.
-    pub line_for_each: Option<LineForEach>,
     /// Each line that begins with an address describes a session, and must contain the given text. A line with `(mesh`
     /// counts only if it is about a queried host with the role. If there are such hosts, there must be a session. The
     /// rule's other expectations are ignored.
-    pub sessions: Option<LineForEach>,
+    pub sessions: Option<Sessions>,
     /// The value contains the address of a host with this role.
     pub address_of: Option<AddressOf>,
 }
@@ -166,10 +163,10 @@ pub enum HostProperty {
     Attributes,
 }
 
-/// Expects one line in the response for each other host that has a role.
+/// The sessions that a host must have with the other hosts of a role.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct LineForEach {
+pub struct Sessions {
     /// The role.
     #[schemars(extend("examples" = ["web"]))]
     pub role: Spanned<RoleName>,
@@ -231,7 +228,6 @@ impl Expectation {
             self.holds.is_some(),
             self.holds_own.is_some(),
             self.installed.is_some(),
-            self.line_for_each.is_some(),
             self.sessions.is_some(),
             self.address_of.is_some(),
         ]

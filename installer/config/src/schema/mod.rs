@@ -4,22 +4,19 @@
 //! The inventory's schema also lists the roles and variables from all role files, and the available releases. Editors
 //! can therefore autocomplete custom roles as well as built-in ones.
 
+mod role;
 mod vars;
 
 pub use model::diagnostic::schema_of as of;
+pub use role::role;
 
 use std::collections::BTreeSet;
 
 use serde_json::{Map, Value as Json, json};
 
 use crate::inventory::InventoryFile;
-use crate::roles::{Catalogue, Definition, Role, Scope};
+use crate::roles::{Catalogue, Role, Scope};
 use model::PackageName;
-
-/// The schema of role files.
-pub fn role() -> Json {
-    of::<Definition>()
-}
 
 /// The schema of inventories, with the names that `roles` and `releases` define.
 pub fn inventory(roles: &Catalogue, releases: &[&str]) -> Json {

@@ -129,11 +129,12 @@ fn a_secret_of_the_environment_is_used_and_never_written() {
         // The mode that a git checkout has.
         fs_err::set_permissions(bench.path(), std::fs::Permissions::from_mode(0o644)).unwrap();
         assert_eq!(bench.load(Access::Offline).unwrap(), ["gate_key (env:GATE)"]);
+        bench.write(&format!("door_key = 'of-the-operator'\n{text}"));
         let all = bench.load(Access::Issue).unwrap();
         assert_eq!((all.len(), all[1].as_str()), (2, "gate_key hidden-in-a-variable"));
         assert_eq!(bench.load(Access::Read).unwrap(), all);
         assert!(!fs_err::read_to_string(bench.path()).unwrap().contains("hidden"));
-        // The file now contains a generated secret, so this mode is rejected.
+        // The file now contains a secret, so this mode is rejected.
         fs_err::set_permissions(bench.path(), std::fs::Permissions::from_mode(0o644)).unwrap();
         assert!(bench.load(Access::Read).unwrap_err().explanation().to_string().contains("chmod 600"));
     }
@@ -159,7 +160,7 @@ fn no_secret_is_generated_in_place_of_a_missing_variable() {
         assert_eq!(fs_err::read_to_string(bench.path()).unwrap(), text);
     }
     // No host has the role that declares this secret.
-    bench.write("cellar_key = { env = 'UNSET' }");
+    bench.write("door_key = 'of-the-operator'\ncellar_key = { env = 'UNSET' }");
     assert_eq!(bench.load(Access::Issue).unwrap().len(), 2);
 }
 
@@ -179,4 +180,16 @@ fn a_framework_secret_with_a_colon_gets_a_note() {
         let notes = cluster.notes.to_string();
         assert!(notes.contains("contains a colon") == is_noted && !notes.contains("hidden"), "{notes}");
     }
+}
+
+#[test]
+fn a_file_that_only_refers_to_the_environment_can_stay_in_git() {
+    let bench = Bench::new();
+    bench.write("gate_key = { env = 'GATE' }\n");
+    let error = bench.load(Access::Issue).unwrap_err().to_string();
+    assert!(error.contains("add the line `door_key = { env = \"DOOR_KEY\" }`"), "{error}");
+
+    bench.write("gate_key = { env = 'GATE' }\ndoor_key = { env = 'GATE' }\n");
+    assert_eq!(bench.load(Access::Issue).unwrap().len(), 2);
+    assert!(!bench.path().with_file_name(".gitignore").exists());
 }

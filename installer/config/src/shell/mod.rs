@@ -13,6 +13,8 @@ pub const RUNS_IN: &str = "# runs-in: ";
 
 /// `enter DIRECTORY`: safely changes to a directory, even if other users can write to its parent directories.
 pub const ENTER: &str = include_str!("enter.sh");
+/// `block_lines`: reads the tool's block in a shared file, or adapts it to the file's other lines.
+pub const BLOCK: &str = include_str!("block.sh");
 /// Shell functions for the package "hold", the configuration that excludes the cluster's packages from system updates.
 /// `read_hold` reads which packages are excluded. `lift_hold FILE` lets one call of the package manager ignore the
 /// exclusions.

@@ -27,6 +27,9 @@ pub enum TlsError {
         /// The program that encrypted the file, and what to do.
         remedy: String,
     },
+    /// A PEM file cannot be decoded.
+    #[error(transparent)]
+    NotText(io::Error),
     #[error("{path} is damaged: it contains no {what}")]
     Damaged {
         path: Utf8PathBuf,
@@ -74,6 +77,7 @@ impl Explain for TlsError {
             ),
             Self::Later(_, later) => later.explanation().with_message(self),
             Self::Locked { remedy, .. } => error.with_help(remedy),
+            Self::NotText(..) => error,
             Self::Damaged { .. } => error.with_help(
                 "Restore the file from a backup, or delete it if there is no backup.\nIf you delete a \
                  host's certificate or key, the tool issues a new one. If the CA's files are lost, all \

@@ -50,7 +50,7 @@ pub(super) fn load(
     });
     let (member_names, copies, drafts) = (member_names.collect(), Copies::new(dir), Vec::new());
     let list_file = dir.join("revoked.crl");
-    let kept_list = model::text::decode_armoured(fs_err::read(&list_file).unwrap_or_default());
+    let kept_list = read_if_text(&list_file).into_bytes();
     // Clusters that share the directory list each other's certificates.
     let is_shared = cluster.shared.iter().any(|shared| matches!(shared.kept, Kept::Certificates));
     let revoked = serials(&kept_list).filter(|_| !is_shared).unwrap_or_default();
@@ -90,6 +90,7 @@ pub(super) fn load(
     if access != Access::Issue {
         return Ok(());
     }
+    cluster.drafts.private.push((dir.clone(), "*.key".to_owned()));
     cluster.drafts.on_revocation =
         Some((lock.clone(), marks.iter().map(|mark| Draft::over(mark, None)).collect()));
     if !directory.drafts.is_empty() {
@@ -101,11 +102,16 @@ pub(super) fn load(
     Ok(())
 }
 
+/// A record in the certificate directory; empty if it is missing or unreadable, as in an encrypted checkout.
+fn read_if_text(file: &Utf8Path) -> String {
+    fs_err::read(file).and_then(|bytes| model::text::decode(file, &bytes)).unwrap_or_default()
+}
+
 /// Records in `cluster.shared` which other clusters use the certificate directory. Returns a pending write that adds
 /// this cluster to the owners in `format.toml`, or `None` if the file already lists this cluster.
 fn claim(dir: &Utf8Path, cluster: &mut Cluster) -> Result<Option<Draft>, TlsError> {
     let file = dir.join("format.toml");
-    let text = model::text::decode(&fs_err::read(&file).unwrap_or_default());
+    let text = read_if_text(&file);
     FORMAT.of_toml(&text).map_err(|later| TlsError::Later(dir.to_owned(), later))?;
     let named = owners::named_in(&text);
     let is_named = named.contains(&cluster.name);

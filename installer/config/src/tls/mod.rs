@@ -16,7 +16,7 @@ mod revoked;
 
 pub use certificate::{end_of, has_ec_key, is_other_authority, trusts};
 pub use error::TlsError;
-pub use revocation::Revocation;
+pub use revocation::{Revocation, revived};
 
 use jiff::Timestamp;
 

@@ -46,14 +46,14 @@ fn read_as<T>(
     load: impl Fn(&Utf8Path) -> Result<Vec<u8>, Exposed>,
     read: impl Fn(&[u8]) -> Option<T>,
 ) -> Result<Option<T>, TlsError> {
-    match load(path).map(model::text::decode_armoured) {
-        Ok(bytes) => match read(&bytes) {
-            Some(value) => Ok(Some(value)),
-            None => Err(match model::text::if_encrypted(&bytes) {
-                Some(remedy) => TlsError::Locked { path: path.to_owned(), remedy },
-                None => TlsError::Damaged { path: path.to_owned(), what },
-            }),
-        },
+    match load(path) {
+        Ok(bytes) => {
+            if let Some(remedy) = model::text::if_encrypted(&bytes) {
+                return Err(TlsError::Locked { path: path.to_owned(), remedy });
+            }
+            let text = model::text::decode(path, &bytes).map_err(TlsError::NotText)?;
+            read(text.as_bytes()).map(Some).ok_or_else(|| TlsError::Damaged { path: path.to_owned(), what })
+        }
         Err(Exposed::Io(error)) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
         Err(Exposed::Io(error)) => Err(TlsError::file(format!("cannot read {path}"))(error)),
         // The file's permissions are too open. If the file is encrypted, report the encryption instead, because git

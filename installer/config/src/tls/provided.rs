@@ -13,8 +13,8 @@ use super::{Access, addresses};
 use crate::inventory::{Inventory, TLS_HOST, TlsFiles};
 use crate::resolve::{Certificate, Cluster, ClusterHost, Credentials, ExternalCredentials};
 use local::{Exposed, read_private};
-use model::diagnostic::{Diagnostic, Diagnostics, Spanned, list};
-use model::text::decode_armoured;
+use model::diagnostic::{Diagnostic, Diagnostics, Source, Spanned, list};
+use model::text::decode;
 
 /// Sets the certificates of all hosts, and returns all errors.
 pub(super) fn load(files: &TlsFiles, cluster: &mut Cluster, access: Access, now: Timestamp) -> Diagnostics {
@@ -243,7 +243,7 @@ fn replace_from(certificate: &X509) -> Option<Timestamp> {
 }
 
 /// The marker that the PEM header of every type of private key contains.
-const KEY: &[u8] = b"PRIVATE KEY-----";
+const KEY: &str = "PRIVATE KEY-----";
 
 /// Reads the CA certificates in a file, and reports an error unless one of them is a root certificate. Not all programs
 /// trust an intermediate CA without its root.
@@ -267,9 +267,15 @@ fn certificates(
     what: &str,
     diagnostics: &mut Diagnostics,
 ) -> Option<Read> {
-    let bytes =
-        decode_armoured(read(at, path, what, local::read_limited(path).map_err(Exposed::from), diagnostics)?);
-    if bytes.windows(KEY.len()).any(|part| part == KEY) {
+    let bytes = read(at, path, what, local::read_limited(path).map_err(Exposed::from), diagnostics)?;
+    let der = X509::from_der(&bytes).and_then(|one| one.to_pem());
+    let text = Source::decode(path.as_str(), &der.unwrap_or(bytes)).map_err(|error| {
+        let message = format!("{path} is not in DER format, and {}", error.message);
+        diagnostics
+            .push(Diagnostic::new(&at.place, message).help("use a file in PEM (as UTF-8) or DER format"));
+    });
+    let text = text.ok()?.text().to_owned();
+    if text.contains(KEY) {
         let message =
             format!("{path} contains a private key, which would be readable by all users on the hosts");
         diagnostics.push(
@@ -278,13 +284,8 @@ fn certificates(
         );
         return None;
     }
-    let found = match X509::stack_from_pem(&bytes) {
-        Ok(stack) if !stack.is_empty() => String::from_utf8(bytes).ok().map(|text| (stack, text)),
-        _ => X509::from_der(&bytes).ok().and_then(|one| {
-            let text = String::from_utf8(one.to_pem().ok()?).ok()?;
-            Some((vec![one], text))
-        }),
-    };
+    let stack = X509::stack_from_pem(text.as_bytes()).ok().filter(|stack| !stack.is_empty());
+    let found = stack.map(|stack| (stack, text));
     if found.is_none() {
         let message = format!("{path} contains no certificate");
         diagnostics.push(Diagnostic::new(&at.place, message).help("use a file in PEM or DER format"));
@@ -297,7 +298,9 @@ fn private_key(
     path: &Utf8Path,
     diagnostics: &mut Diagnostics,
 ) -> Option<(PKey<Private>, SecretString)> {
-    let bytes = SecretSlice::from(decode_armoured(read(at, path, "key", read_private(path), diagnostics)?));
+    let bytes = read(at, path, "key", read_private(path), diagnostics)?;
+    // DER is not text.
+    let bytes = SecretSlice::from(decode(path, &bytes).map_or(bytes, String::into_bytes));
     let bytes = bytes.expose_secret();
     let mut diagnostic = |message: String, help: &str| {
         diagnostics.push(Diagnostic::new(&at.place, message).help(help));
@@ -308,7 +311,7 @@ fn private_key(
     let Ok(key) = key else {
         diagnostic(
             format!("{path} contains no unencrypted private key"),
-            "use an unencrypted key in PEM or DER format; to extract one from a PKCS #12 file (`.p12`, \
+            "use an unencrypted key in PEM (as UTF-8) or DER format; to extract one from a PKCS #12 file (`.p12`, \
              `.pfx`), run `openssl pkcs12 -nodes`",
         );
         return None;

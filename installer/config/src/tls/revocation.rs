@@ -37,6 +37,11 @@ impl<'a> Revocation<'a> {
     }
 }
 
+/// The number of certificates that the CRL `old` revokes and the CRL `new` does not. `None` unless both are CRLs.
+pub fn revived(old: &[u8], new: &[u8]) -> Option<usize> {
+    Some(serials(old)?.difference(&serials(new)?).count())
+}
+
 fn serial_of(host: &ClusterHost) -> Option<String> {
     let certificate = X509::from_pem(host.credentials.as_ref()?.certificate.pem.as_bytes()).ok()?;
     serial(&certificate).ok()

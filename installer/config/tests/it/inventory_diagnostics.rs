@@ -275,7 +275,7 @@ fn table() -> Vec<(&'static str, String)> {
         ),
         ("a client's name that a shell would read", with("[vars]\netcd_clients = [\"a&b:/*\"]\n")),
         ("a network of IPv6", with("[vars]\nip_pool = \"fd00::/16\"\n")),
-        ("a name with a word too few", with("[vars]\nmesos_work_dir = \"/srv/mesos\"\n")),
+        ("a name that two variables extend", with("[vars]\nmesos_work_dir = \"/srv/mesos\"\n")),
         ("a circle of jump hosts", {
             let behind = |jump: &str| format!("ssh = {{ jump = \"{jump}\" }}\n");
             let group = "groups = [\"far\"]\n[groups.far.ssh]\njump = \"b\"\n";

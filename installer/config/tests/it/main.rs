@@ -7,6 +7,7 @@
     reason = "a test stops at the first surprise"
 )]
 
+mod defaults;
 mod firewall;
 mod images;
 mod inventory_diagnostics;

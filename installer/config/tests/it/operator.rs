@@ -14,6 +14,10 @@ impl Operator {
         Self(tempfile::tempdir().unwrap())
     }
 
+    pub(crate) fn path(&self) -> &std::path::Path {
+        self.0.path()
+    }
+
     /// Resolves an inventory, and issues the missing certificates and secrets.
     pub(crate) fn cluster(&self, text: &str) -> Cluster {
         let (mut cluster, diagnostics) = testkit::fixtures::resolve(text, &Data::built_in());

@@ -173,7 +173,7 @@ fn an_agent_with_the_docker_containerizer() {
 
 #[test]
 fn an_agent_with_both_containerizers_and_docker_images() {
-    let more = "mesos_agent_docker_images = true\nmesos_agent_resources = { cpus = 4, mem = 2048 }\nmesos_agent_flags = { gc_delay = \"2days\" }\ndocker_options = [\"--log-driver=vfs\"]";
+    let more = "mesos_agent_docker_images = true\nmesos_agent_resources = { cpus = 4, mem = 2048 }\nmesos_agent_flags = { gc_delay = \"2days\" }\ndocker_options = [\"--log-driver=local\"]";
     insta::assert_snapshot!(abridged(host(&hosts(r#"["docker", "mesos"]"#, more), "agent-1")));
 }
 
@@ -196,7 +196,9 @@ fn one_changed_variable_changes_the_files_that_name_it_and_no_others() {
         // Units wait for the mount of the directory.
         let (mounts, others): (Vec<_>, Vec<_>) =
             changed.into_iter().partition(|path| path.ends_with("-mounts.conf"));
-        assert_eq!(others, ["/etc/default/mesos"], "{}", after.host);
+        let private = "/etc/systemd/system/mesos-master.service.d/private-logs.conf";
+        let count = if after.host.as_str() == "agent-1" { 1 } else { 2 };
+        assert_eq!(others, ["/etc/default/mesos", private][..count], "{}", after.host);
         assert!(
             mounts.iter().all(|path| after.files[&path.parse().unwrap()].content.contains("=/var/log/m\n"))
         );
@@ -226,6 +228,8 @@ fn a_new_agent_changes_no_other_host() {
         assert_ne!(before.blocks, after.blocks);
         assert!(after.units.iter().all(|unit| unit.reads.iter().all(|path| path.as_str() != "/etc/hosts")));
         after.blocks.clone_from(&before.blocks);
+        let addresses: HostPath = config::desired::firewall::ADDRESSES_FILE.parse().unwrap();
+        assert_ne!(before.files.remove(&addresses), after.files.remove(&addresses));
         // Some facts compare the cluster with the inventory; they change nothing.
         after.facts.clone_from(&before.facts);
         assert!(after.system.iter().any(|setting| setting.to_string().contains("10.0.0.9")));
@@ -243,8 +247,7 @@ fn a_new_agent_changes_no_other_host() {
 
 /// Renders with placeholders for certificates and keys, which rendering does not interpret.
 fn secured(masters: usize, more: &str) -> Vec<DesiredHost> {
-    let text = inventory(r#"["mesos", "docker"]"#, more)
-        .replace("[packages]", "[tls]\nmode = \"generate\"\n[packages]");
+    let text = inventory(r#"["mesos", "docker"]"#, more);
     let text = if masters == 1 {
         text.replace("{1..2}", "1").replace("\"agent\", \"master\"", "\"agent\"")
     } else {
@@ -472,10 +475,10 @@ roles = ["agent"]
     assert!(content("etcd-2", "/etc/etcd/etcd.conf").contains("ETCD_INITIAL_CLUSTER_STATE=existing\n"));
     let etcd = host(&hosts, "etcd-2").units.iter().find(|unit| unit.name.as_str() == "etcd.service").unwrap();
     assert!(etcd.first_start.as_ref().unwrap().script.contains(
-        "INITIAL_CLUSTER='etcd-1=http://10.0.0.11:2380,etcd-2=http://10.0.0.12:2380,etcd-3=http://10.0.0.13:2380'\n"
+        "INITIAL_CLUSTER='etcd-1=https://10.0.0.11:2380,etcd-2=https://10.0.0.12:2380,etcd-3=https://10.0.0.13:2380'\n"
     ));
     let relay = content("a-1", "/etc/systemd/system/etcd-relay.service");
-    let members = [11, 12, 13].map(|host| relay.matches(&format!(" http://10.0.0.{host}:2379")).count());
+    let members = [1, 2, 3].map(|host| relay.matches(&format!(" https://etcd-{host}:2379")).count());
     assert!(members == [1, 1, 1] && !relay.contains("10.0.0.1:"), "{relay}");
 }
 

@@ -6,6 +6,7 @@ mod balancer;
 mod boot;
 mod dead_members;
 mod distributions;
+mod docker_environment;
 mod docker_socket;
 mod docker_stop;
 mod election;
@@ -25,6 +26,7 @@ mod resolvers;
 mod site_agent;
 mod state_copy;
 mod task_path;
+mod volume_gate;
 mod watchdog;
 
 use std::fs::Permissions;
@@ -311,15 +313,15 @@ fn a_former_server_of_zookeeper_sets_its_data_aside() {
 fn a_member_of_etcd_sets_its_data_aside_only_if_it_was_removed() {
     let etcdctl = r#"cd "${0%/*}"
         case $* in
-        *' add m2 '*) echo 'b, unstarted, , http://10.0.0.2:2380, , true' >>members ;;
+        *' add m2 '*) echo 'b, unstarted, , https://10.0.0.2:2380, , true' >>members ;;
         *' promote '*) echo "$*" >promoted ;;
         *) cat members ;;
         esac"#;
-    for own in ["", "b, started, m2, http://10.0.0.2:2380, http://10.0.0.2:2379, true\n"] {
+    for own in ["", "b, started, m2, https://10.0.0.2:2380, https://10.0.0.2:2379, true\n"] {
         let place = Place::new();
         place.program("etcdctl", etcdctl);
         place.program("start", r#"cat "${0%/*}"/../systemd/system/*/first-start"#);
-        let members = format!("a, started, m1, http://10.0.0.1:2380, http://10.0.0.1:2379, false\n{own}");
+        let members = format!("a, started, m1, https://10.0.0.1:2380, https://10.0.0.1:2379, false\n{own}");
         fs_err::write(place.path("bin/members"), members).unwrap();
         place.make("etcd/default.etcd/member/snap");
         place.make("log/wal/1.wal");
@@ -329,10 +331,13 @@ fn a_member_of_etcd_sets_its_data_aside_only_if_it_was_removed() {
             let saved = place.path("calico-mesos-install/backup/etcd-with-m2").join(saved);
             assert_eq!(saved.exists(), was_removed, "{said}");
         }
-        let cluster = "ETCD_INITIAL_CLUSTER=m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380\n";
+        let cluster = "ETCD_INITIAL_CLUSTER=m1=https://10.0.0.1:2380,m2=https://10.0.0.2:2380\n";
         assert_eq!(said.contains(cluster), was_removed, "{said}");
         let promoted = fs_err::read_to_string(place.path("bin/promoted")).unwrap();
-        assert_eq!(promoted, "--endpoints=http://10.0.0.1:2379, --command-timeout=5s member promote b\n");
+        assert!(
+            promoted.contains("--endpoints=https://m1:2379,") && promoted.ends_with(" member promote b\n"),
+            "{promoted}"
+        );
     }
 }
 
@@ -583,7 +588,9 @@ fn docker_gets_one_network_and_mesos_a_version_that_it_can_parse() {
     assert_eq!(file(&agent("docker_mesos_image = \"mesos\""), "/etc/mesos-slave/docker"), None);
 
     let script = file(&own, WRAPPER).unwrap();
-    let called = |words: &str| place.says(&format!("set -- -H s {words}\n{script}"));
+    place.program("wrapper", &script);
+    place.program("hide-env", r#"exec "$@""#);
+    let called = |words: &str| place.says(&format!("wrapper -H s {words}"));
     assert_eq!(called("--version"), "Docker version 20.10.24, build 2");
     for (words, passed) in [
         (
@@ -597,7 +604,8 @@ fn docker_gets_one_network_and_mesos_a_version_that_it_can_parse() {
         ),
         ("exec n --net host --net=db", "<exec><n><--net><host><--net=db>"),
     ] {
-        assert_eq!(called(words), format!("<-H><s>{passed}"));
+        // Other tests check the name server.
+        assert_eq!(called(words).replace("<--dns=10.0.0.4>", ""), format!("<-H><s>{passed}"));
     }
 }
 

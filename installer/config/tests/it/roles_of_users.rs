@@ -295,7 +295,6 @@ fn all_built_in_templates_are_used_and_all_are_right() {
     let templates = Templates::load(&data, &roles).unwrap_or_else(|diagnostics| panic!("{diagnostics}"));
     let mut used: BTreeSet<String> = templates.names().map(|name| format!("templates/{name}")).collect();
     assert!(used.remove("templates/lib/json.sh"), "a role installs this part of the library");
-    assert!(used.insert("templates/docker/proxy.fact".to_owned()), "only users' copies of a role need it");
     // The library, and the templates of the sample applications and of `init`, belong to no role. They have other tests.
     let of_roles = data.below("templates").filter(|path| {
         !path.starts_with("templates/apps")
@@ -465,7 +464,8 @@ fn what_a_role_takes_for_granted_and_proves_needs_no_rust() {
     let check = checks::all(&cluster.roles).into_iter().find(|check| check.name == "web-version").unwrap();
     assert_eq!((check.looks_at.as_str(), check.level), ("the fact `web_version`", Level::Excluded));
     let query = FactsQuery::about(&desired[1]);
-    assert_eq!(&*query.facts[0].script, "# template: templates/web/version\necho nginx; nginx -v # web-2");
+    let fact = query.facts.iter().find(|fact| fact.name.as_str() == "web_version").unwrap();
+    assert_eq!(&*fact.script, "# template: templates/web/version\necho nginx; nginx -v # web-2");
 
     // The answer of a host is validated by the type of the fact, then checked.
     let found = |said: &str| -> Vec<String> {

@@ -28,7 +28,7 @@ fn the_example_and_all_built_in_roles_fit() {
     let data = Data::built_in();
     for path in data.below("roles") {
         let text = data.text(path).unwrap();
-        assert_eq!(wrong(&schema::role(), text.text()), [""; 0], "{path}");
+        assert_eq!(wrong(&schema::of::<config::roles::Definition>(), text.text()), [""; 0], "{path}");
     }
 }
 

@@ -201,7 +201,7 @@ fn external_services_are_used_like_installed_ones() {
     );
     // An installed etcd beside an external ZooKeeper.
     let own = EXTERNAL.replace("[external.etcd]\nendpoints = [\"http://10.9.0.3:4001\"]\n", "");
-    assert!(relay(&own).contains(" --port=379 http://10.0.0.1:2379\n"), "{}", relay(&own));
+    assert!(relay(&own).contains("/key.pem https://master-1:2379\n"), "{}", relay(&own));
 }
 
 #[test]
@@ -310,15 +310,15 @@ fn services_can_listen_elsewhere_than_others_connect_to() {
     has("/etc/mesos-master/ip", "10.0.0.2");
     has("/etc/default/mesos", "LIBPROCESS_ADVERTISE_IP=203.0.113.2");
     has("/etc/default/marathon", "LIBPROCESS_IP=10.0.0.2");
-    has("/etc/etcd/etcd.conf", "ETCD_LISTEN_PEER_URLS=http://10.0.0.2:2380");
-    has("/etc/etcd/etcd.conf", "ETCD_ADVERTISE_CLIENT_URLS=http://203.0.113.2:2379");
+    has("/etc/etcd/etcd.conf", "ETCD_LISTEN_PEER_URLS=https://10.0.0.2:2380");
+    has("/etc/etcd/etcd.conf", "ETCD_ADVERTISE_CLIENT_URLS=https://203.0.113.2:2379");
     has("/etc/zookeeper/zoo.cfg", "quorumListenOnAllIPs=true");
     has("/etc/zookeeper/zoo.cfg", "server.2=203.0.113.2:2888:3888");
     let everywhere = SMALL.replace("release = ", "listen = \"0.0.0.0\", release = ");
     assert_eq!(file(&everywhere, "a1", "/etc/mesos-slave/ip").unwrap(), "0.0.0.0");
     assert!(file(&everywhere, "a1", "/etc/sysconfig/calico").unwrap().contains("IP=203.0.113.11\n"));
     let etcd = file(&everywhere, "m1", "/etc/etcd/etcd.conf").unwrap();
-    assert!(etcd.contains("LISTEN_CLIENT_URLS=http://0.0.0.0:2379\n"), "{etcd}");
+    assert!(etcd.contains("LISTEN_CLIENT_URLS=https://0.0.0.0:2379\n"), "{etcd}");
     assert!(file(SMALL, "m1", "/etc/default/mesos").is_some_and(|text| !text.contains("LIBPROCESS")));
     let one_for_all = SMALL.replace("release = ", "listen = \"10.0.0.1\", release = ");
     assert!(diagnostics(&one_for_all).contains("several hosts cannot listen on the same address"));
@@ -385,7 +385,7 @@ fn an_address_can_end_with_any_number() {
 #[test]
 fn an_empty_text_removes_what_is_inherited() {
     let text = SMALL
-        .replace("[vars]", "[vars]\nmesos_agent_work_dir = \"/x\"\ndocker_config = { log-opts = { max-size = \"1m\", tag = \"x\" } }")
+        .replace("[vars]", "[vars]\ndocker_log_max_size = ''\nmesos_agent_work_dir = \"/x\"\ndocker_config = { log-opts = { max-size = \"1m\", tag = \"x\" } }")
         + "vars = { mesos_agent_work_dir = \"\", docker_config = { log-opts = { tag = \"\" } } }\n";
     let agent = cluster(&text).host("a1").unwrap().clone();
     assert_eq!(agent.vars.get("mesos_agent_work_dir").unwrap(), "/var/lib/mesos");

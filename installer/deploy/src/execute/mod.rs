@@ -204,8 +204,11 @@ fn run(node: &Node, task: &HostTask<'_>, cancel: &Cancel, events: &Events) -> No
         }
         let done = do_batch(host, batch, task.plan, events);
         changes += done.changes;
-        if done.failed.is_some() {
-            return NodeResult { changes, ..done };
+        if let Some((step, error)) = done.failed {
+            let is_harm = matches!(task.plan.steps[batch[0]].action, Action::StartContainers(_))
+                && watch.as_ref().is_some_and(|watch| watch.is_noted && !watch.is_skipped);
+            let error = if is_harm { HostError::Harmed(error.explanation()) } else { error };
+            return NodeResult { changes, failed: Some((step, error)) };
         }
     }
     // The host keeps its place in the window meanwhile, so that harm stops the next restart.

@@ -459,7 +459,8 @@ impl Host for RemoteHost<'_> {
         ]);
         let command = command.limit(LOOKUP_LIMIT);
         let output = self.connection.run(&command).ok()?;
-        Some(String::from_utf8_lossy(&output.stdout).into_owned()).filter(|text| !text.trim().is_empty())
+        let journal = facts::redact::without_apps(&String::from_utf8_lossy(&output.stdout));
+        Some(journal).filter(|text| !text.trim().is_empty())
     }
 }
 

@@ -83,7 +83,12 @@ impl<'a> Reboot<'a> {
 
 impl Mission for Reboot<'_> {
     fn switches(&self) -> Switches {
-        Switches { finishes_interrupted_runs: true, installs: false, ..Switches::default() }
+        Switches {
+            can_be_strict: true,
+            finishes_interrupted_runs: true,
+            installs: false,
+            ..Switches::default()
+        }
     }
 
     fn packages(&self, _host: &HostName, _facts: &Facts) -> Result<Option<Arc<PackageSet>>, RepositoryError> {

@@ -210,7 +210,12 @@ fn target(state: EarlierState, local: &BTreeMap<Digest, BuiltPackage>) -> Target
 
 impl Mission for Rollback {
     fn switches(&self) -> Switches {
-        Switches { finishes_interrupted_runs: true, takes_uploaded: true, ..Switches::default() }
+        Switches {
+            can_be_strict: true,
+            finishes_interrupted_runs: true,
+            takes_uploaded: true,
+            ..Switches::default()
+        }
     }
 
     fn desired(&self, inventory: &Arc<DesiredHost>) -> Option<Arc<DesiredHost>> {

@@ -69,7 +69,7 @@ impl Run<'_> {
             }
         }
         findings.retain(|finding| !finding.ok);
-        Ok([self.unfinished(), self.with_unreachable_agents(findings)?].concat())
+        Ok([self.unfinished(), self.lost_networks(), self.with_unreachable_agents(findings)?].concat())
     }
 
     /// Adds the agents that the masters cannot reach, with their applications: those of the run, and those that are no
@@ -136,6 +136,15 @@ impl Run<'_> {
                 .extend(self.owners_of_volumes()?.iter().flat_map(|all| volumes::of_unlisted(cluster, all)));
         }
         Ok(findings)
+    }
+
+    /// Reports the names in `--allow-downtime` that match no application.
+    pub(super) fn unknown_applications(&mut self) -> Vec<Finding> {
+        let cluster = self.options.cluster;
+        let marathons = cluster.running("marathon").map(|host| host.name.clone()).collect();
+        let unknown =
+            apps::drain::unknown_applications(cluster, &mut self.connections(marathons, &mut |_| {}));
+        unknown.into_iter().map(|why| Finding::explained("drain", None, Level::Failed, why)).collect()
     }
 
     /// Predicts which of the planned agent drains would fail their preconditions, for example because other agents have

@@ -11,6 +11,7 @@ use crate::event::{Event, Outcome, Phase};
 use facts::finding::{Finding, Level};
 use facts::{FactsQuery, NewPackage, Question, problems};
 use planner::checks::{self, Command, Input, Subject, Surroundings, frameworks};
+use planner::omitted;
 use planner::plan::{HostPlan, PlanError, ReturningAgent};
 use repository::{PackageSet, VerifiedPackages};
 
@@ -107,6 +108,7 @@ impl Run<'_> {
             self.refused_settings()?,
             self.threatened_volumes(mission)?,
             self.killed_tasks(mission)?,
+            self.unknown_applications(),
             self.refused_drains()?,
         ]
         .concat();
@@ -218,6 +220,18 @@ impl Run<'_> {
             Some(foreign) if !self.has_plans() => Err(RunError::ForeignHost(foreign)),
             _ => Ok(()),
         }
+    }
+
+    /// Refuses every command, since the inventory describes another cluster than the one that runs.
+    pub(super) fn refuse_omissions(&self) -> Result<(), RunError> {
+        let cluster = self.options.cluster;
+        let hosts = self.hosts.iter().filter_map(|host| {
+            let facts = host.facts()?;
+            let is_foreign = facts.receipt.as_ref().is_some_and(|receipt| receipt.cluster != cluster.name);
+            let found = omitted::Found { host: host.resolved, desired: &host.inventory, facts };
+            (self.adopts() || !is_foreign).then_some(found)
+        });
+        omitted::check(cluster, &Vec::from_iter(hosts)).map_err(RunError::Omitted)
     }
 
     /// On hosts with an unhealthy service, looks up which processes listen on the services' ports, because another

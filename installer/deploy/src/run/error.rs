@@ -36,6 +36,9 @@ pub enum RunError {
     /// Hosts belong to another cluster, or were installed under another name.
     #[error("{}", .0.without_help())]
     ForeignHost(Explanation),
+    /// The defaults of keys that the inventory omits would change a running cluster.
+    #[error("{}", .0.without_help())]
+    Omitted(Explanation),
     /// Other runs hold the locks of all hosts.
     #[error("{}", .0.without_help())]
     Locked(Explanation),
@@ -66,7 +69,7 @@ impl Explain for RunError {
                 model::project::report_bug()
             )),
             Self::ForeignHost(hosts) => hosts.clone().and("Nothing was changed.".into()),
-            Self::Locked(explanation) => explanation.clone(),
+            Self::Locked(explanation) | Self::Omitted(explanation) => explanation.clone(),
             Self::Unconfirmed => error.with_help("Review the plan, and run the command again."),
             Self::Render(..)
             | Self::Checks(..)

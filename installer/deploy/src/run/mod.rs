@@ -111,7 +111,8 @@ impl<'a> Run<'a> {
     /// it also locks each host. An unreachable or locked host does not affect the others.
     ///
     /// # Errors
-    /// Other runs hold the locks of all hosts, or no threads are available.
+    /// Other runs hold the locks of all hosts, a key that the inventory omits would change a running cluster, or no
+    /// threads are available.
     pub fn gather(options: RunOptions<'a>, hosts: &[Arc<DesiredHost>]) -> Result<Self, RunError> {
         debug_assert!(options.installed.get().is_none(), "each run needs its own cell");
         let hosts = gather::gather(&options, hosts)?;
@@ -131,6 +132,7 @@ impl<'a> Run<'a> {
             has_changed: false,
         };
         run.refuse_locked()?;
+        run.refuse_omissions()?;
         run.use_installed_cluster()?;
         Ok(run)
     }

@@ -8,7 +8,7 @@ use config::receipt::Receipt;
 use facts::finding::{Finding, Level};
 use model::HostName;
 use model::diagnostic::few;
-use policy::Applied;
+use policy::{Applied, Kind};
 
 /// The name of the check that warns when a run includes no agent that can apply the network policy.
 const CHECK: &str = "policy-host";
@@ -45,6 +45,27 @@ impl Run<'_> {
         let inherited: Applied = earlier.flat_map(|(_, groups)| groups).collect();
         let is_as_rendered = cluster.policy.host.as_ref() == Some(&name) && inherited.is_empty();
         (!is_as_rendered).then_some(PolicyHost { name, inherited })
+    }
+
+    /// A failure for the declared networks that an earlier run created, and that Docker no longer has.
+    pub(super) fn lost_networks(&self) -> Vec<Finding> {
+        let of_host = |host: &HostRun<'_>| {
+            let (declared, facts) = (host.desired().policy.as_ref()?, host.facts()?);
+            let stored = facts.stored_policy().ok()?;
+            let lost = Vec::from_iter(facts.earlier_groups().keys().filter(|group| {
+                group.kind() == Kind::Network
+                    && declared.policy.profiles.contains_key(*group)
+                    && !stored.policy.profiles.contains_key(*group)
+            }));
+            let seen = format!(
+                "these networks are missing on all agents, so their tasks cannot start: {}",
+                few(lost.iter().map(|it| it.name()))
+            );
+            let help = "Run `apply`. On any agent, `docker network prune` and `docker system prune` delete the cluster's idle networks.";
+            (!lost.is_empty())
+                .then(|| Finding::new("policy", Some(host.name()), Level::Failed, seen).with_remedy(help))
+        };
+        self.hosts.iter().filter_map(of_host).collect()
     }
 
     /// Handles the warning in `problems` that `--limit` excludes every agent that could apply the network policy. This

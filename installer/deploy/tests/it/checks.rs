@@ -10,6 +10,7 @@ mod live_changes;
 mod mounts;
 mod network;
 mod numbers;
+mod omitted;
 mod policy_host;
 mod replacing;
 mod site;
@@ -18,6 +19,7 @@ mod software;
 mod source_address;
 mod team;
 mod transaction;
+mod undo;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -247,11 +249,16 @@ fn a_run_goes_on_unless_most_hosts_or_those_that_others_need_are_excluded() {
     };
     let (one, three) = (INVENTORY.to_owned(), with("m{1..3}", "10.0.0.{1..3}"));
     for (inventory, excluded, expected) in [
-        (&one, &["a1"][..], None),
+        (&one, &["a2"][..], None),
+        (&one, &["a1"], Some("calico-node cannot start without a1")),
         (&one, &["a1", "a2"], Some("2 of 3 hosts are excluded: a1, a2")),
-        (&one, &["m1"], Some("excluding m1 leaves no majority of the etcd, mesos-master, zookeeper hosts,")),
+        (
+            &one,
+            &["m1"],
+            Some("excluding m1 leaves no majority of the etcd, mesos-master, state-copy, zookeeper hosts,"),
+        ),
         (&one, &["m1", "a1", "a2"], Some("all hosts in the run are excluded")),
-        (&three, &["m1", "a1"], None),
+        (&three, &["m1", "a2"], None),
         (&three, &["m1", "m3"], Some("excluding m1, m3 leaves no majority")),
     ] {
         let mut bench = Bench::with(inventory);

@@ -68,8 +68,7 @@ fn the_plan_lists_the_containers_and_starts_those_that_nothing_else_starts() {
     let done = apply(&bench, &desired).unwrap();
     assert!(done.all_well());
     let announced = reason(&done, "restart docker");
-    assert!(announced.contains("so their commands run anew: mesos-dns, registry;"), "{announced}");
-    assert!(announced.contains("restart policies run their commands anew: monitor;"), "{announced}");
+    assert!(announced.contains("so their commands run anew: mesos-dns, monitor, registry;"), "{announced}");
     assert!(announced.ends_with("can be unreachable until Calico is back"), "{announced}");
     let running = running(&bench);
     for (name, runs) in [("registry", true), ("mesos-dns", true), ("calico-node", false), ("old", false)] {
@@ -79,6 +78,15 @@ fn the_plan_lists_the_containers_and_starts_those_that_nothing_else_starts() {
     bench.hosts.all().for_each(|mut host| host.asked.clear());
     assert!(apply(&bench, &desired).unwrap().is_empty());
     assert!(bench.hosts.all().all(|host| host.asked.is_empty()), "a routine run asks nothing");
+}
+
+#[test]
+fn a_container_that_exits_after_its_start_fails_its_host_in_every_run() {
+    let (bench, desired) = cluster("", &["containers"]);
+    run(&bench, "server", |it| it.crashes = true);
+    for _ in 0..2 {
+        assert_eq!(apply(&bench, &desired).unwrap().of("a1").outcome, Outcome::Failed);
+    }
 }
 
 #[test]

@@ -90,7 +90,7 @@ fn a_sites_agents_are_drained_in_place_through_its_marathon() {
     list_apps(&bench, &[]);
     assert!(apply(&bench, &desired).unwrap().all_well());
     let steps = ["ensure that applications in Docker also run on other hosts", "restart docker.service"];
-    assert_eq!(bench.hosts.host("a1").done[..2], steps);
+    assert!(bench.hosts.host("a1").done.windows(2).any(|done| done == steps));
 }
 
 #[test]
@@ -145,7 +145,7 @@ fn a_resumed_takeover_still_drains_in_place() {
 
 #[test]
 fn mesos_dns_does_not_switch_to_a_copy_that_does_not_exist_yet() {
-    let (bench, desired) = cluster(["'master', 'state-copy'", "'agent', 'task-dns'"]);
+    let (bench, desired) = cluster(OURS);
     let refused = Answer::Failed { status: 1, said: "Connection refused".to_owned() };
     bench.hosts.host("a1").pending = ["mesos-dns.service".parse().unwrap()].into();
     bench.hosts.host("a1").failing_ports = [(5053, refused)].into();
@@ -158,9 +158,18 @@ fn mesos_dns_does_not_switch_to_a_copy_that_does_not_exist_yet() {
 #[test]
 fn the_copy_is_not_stopped_under_readers_outside_the_run() {
     let (before, _) = cluster(["'master', 'state-copy'", "'agent', 'task-dns'"]);
-    let (mut bench, desired) = cluster(["'master'", "'agent', 'task-dns'"]);
+    let (mut bench, desired) =
+        cluster(["'zookeeper', 'etcd', 'mesos-master', 'marathon', 'mesos-dns'", "'agent'"]);
     (bench.hosts, bench.runs) = (before.hosts, before.runs);
     let seen = refusal(&bench, &desired[..2]).seen;
     assert_eq!(seen, "state-copy would stop, but mesos-dns may still use it on a2");
     assert!(apply(&bench, &desired).is_ok());
+}
+
+#[test]
+fn downtime_for_an_application_that_does_not_exist_is_refused() {
+    let (mut bench, desired) = cluster(OURS);
+    list_apps(&bench, &[json!({"id": "/archive"})]);
+    bench.cluster.allowed_downtime = ["/archive", "/archiv"].map(str::to_owned).into();
+    assert_eq!(refusal(&bench, &desired).seen, "`--allow-downtime /archiv` matches no application");
 }

@@ -13,7 +13,7 @@ use crate::containers::{apply, cluster, run};
 
 /// Two agents that the tool has never changed, and whose Docker and agent must restart.
 fn site() -> (Bench, Vec<DesiredHost>) {
-    let (bench, desired) = cluster("", &["first-run"]);
+    let (bench, desired) = cluster("access.secrets = false\ntls.mode = 'off'", &["first-run"]);
     for name in ["a1", "a2"] {
         let mut host = bench.hosts.host(name);
         host.receipt = None;
@@ -33,7 +33,7 @@ fn a_container_that_stays_down_stops_the_rollout_until_it_runs() {
     run(&bench, "registry", |it| it.crashes = true);
     let done = apply(&bench, &desired).unwrap();
     let error = done.of("a1").error.clone().unwrap();
-    assert!(error.contains("the container registry has not run since Docker's restart"), "{error}");
+    assert!(error.contains("run again: registry"), "{error}");
     assert_eq!((done.of("a1").outcome, done.of("a2").outcome), (Outcome::Failed, Outcome::Skipped));
 
     let Err(RunError::Whole(findings)) = apply(&bench, &desired) else { panic!("the harm was passed over") };

@@ -8,7 +8,8 @@ use planner::checks;
 
 use crate::bench::{Bench, Done};
 
-const FIREWALL: &str = "access.firewall = 'nftables'";
+/// Without the firewall, a removed host loses only its records.
+const OPEN: &str = "access.firewall = 'host'";
 const AGENT: Option<&str> = Some("['agent']");
 const RETIRED: Option<&str> = Some("[]");
 const DELETED: Option<&str> = None;
@@ -127,7 +128,7 @@ fn each_sign_of_use_keeps_the_records_until_a_later_run() {
         (BGP, "a1 lists its BGP session"),
         (ETCD, "it is connected to etcd on m"),
     ] {
-        let site = Site::without_a2("").with(sign);
+        let site = Site::without_a2(OPEN).with(sign);
         site.assert_keeps(why);
         site.with((sign.0, sign.1, r#"{"slaves": []}"#)).assert_deletes(&[DELETION]);
     }
@@ -158,11 +159,11 @@ fn a_failed_query_keeps_the_records() {
         (BGP, "the connections of a1 are unknown"),
         (ETCD, "the connections of m are unknown"),
     ] {
-        let site = Site::without_a2("");
+        let site = Site::without_a2(OPEN);
         site.bench.hosts.host(host).lines.remove(query);
         site.assert_keeps(why);
     }
-    let site = Site::without_a2("");
+    let site = Site::without_a2(OPEN);
     site.bench.hosts.host("m").adds.clear();
     site.assert_keeps(NO_LIST);
     site.fail_probes(&[22, 5051], "fork: Cannot allocate memory");
@@ -171,12 +172,13 @@ fn a_failed_query_keeps_the_records() {
 
 #[test]
 fn an_agent_is_probed_on_the_port_of_the_inventory() {
-    Site::without_a2("vars.mesos_agent_port = 7051").assert_keeps("its agent responds on port 7051");
+    Site::without_a2(&format!("{OPEN}\nvars.mesos_agent_port = 7051"))
+        .assert_keeps("its agent responds on port 7051");
 }
 
 #[test]
 fn a_silent_host_loses_its_access_but_not_its_records() {
-    let site = Site::without_a2(FIREWALL).with(LISTED).with(BGP).with(ETCD);
+    let site = Site::without_a2("").with(LISTED).with(BGP).with(ETCD);
     site.fail_probes(&[22, 5051, 6051], "No route to host");
     site.assert_keeps("a1 lists its BGP session, the master lists it");
 }
@@ -185,7 +187,7 @@ fn a_silent_host_loses_its_access_but_not_its_records() {
 fn a_live_host_is_locked_out_only_on_request() {
     for (sign, why) in [(LISTED, "responds on port 6051"), (BGP, "BGP session"), (ETCD, "connected to etcd")]
     {
-        let mut site = Site::without_a2(FIREWALL).with(sign);
+        let mut site = Site::without_a2("").with(sign);
         site.fail_probes(&[5051], "Connection refused");
         site.assert_refuses(why);
         site.bench.skip.insert("left-hosts");
@@ -197,14 +199,14 @@ fn a_live_host_is_locked_out_only_on_request() {
 
 #[test]
 fn a_limited_run_does_not_cut_off_a_peer() {
-    let mut site = Site::without_a2(FIREWALL).with(BGP);
+    let mut site = Site::without_a2("").with(BGP);
     site.desired.remove(0);
     site.assert_refuses("10.0.0.12 still runs");
 }
 
 #[test]
 fn a_limited_run_does_not_cut_off_an_agent_that_remains_a_node() {
-    let mut site = Site::new(FIREWALL, AGENT).edited(FIREWALL, Some("['calico-node']")).reporting("none");
+    let mut site = Site::new("", AGENT).edited("", Some("['calico-node']")).reporting("none");
     site.desired.pop();
     site.fail_probes(&[], "");
     site.assert_refuses("a2 still runs");
@@ -212,33 +214,33 @@ fn a_limited_run_does_not_cut_off_an_agent_that_remains_a_node() {
 
 #[test]
 fn a_new_firewall_must_admit_agents_and_nodes_of_others() {
-    let site = Site::new("", DELETED).edited(FIREWALL, DELETED).reporting("none").with(LISTED);
+    let site = Site::new(OPEN, DELETED).edited("", DELETED).reporting("none").with(LISTED);
     let site = site.with_fact("mesos_master_left_agents", "x (10.0.0.12)");
     site.fail_probes(&[], "");
     site.assert_refuses("x still runs");
 
     let with_node =
-        |keys: &str| Site::new("", DELETED).edited(keys, DELETED).reporting("a2 (10.0.0.12) undeclared");
-    with_node(FIREWALL).with(BGP).assert_refuses("a2 still runs");
+        |keys: &str| Site::new(OPEN, DELETED).edited(keys, DELETED).reporting("a2 (10.0.0.12) undeclared");
+    with_node("").with(BGP).assert_refuses("a2 still runs");
     let clients = "access.clients = { etcd_client_port = ['10.0.0.12'], calico_bgp_port = ['10.0.0.12'] }";
-    with_node(&format!("{FIREWALL}\n{clients}")).with(BGP).assert_deletes(&[]);
+    with_node(clients).with(BGP).assert_deletes(&[]);
 }
 
 #[test]
 fn new_rules_must_admit_the_connected_clients_of_etcd() {
-    let admitting = format!("{FIREWALL}\naccess.clients.etcd_client_port = ['10.0.0.8/29', '10.9.0.1']");
+    let admitting = "access.clients.etcd_client_port = ['10.0.0.8/29', '10.9.0.1']";
     let changing =
         |from: &str, to: &str| Site::new(from, DELETED).edited(to, DELETED).reporting("none").with(ETCD);
-    changing("", FIREWALL).assert_refuses("10.0.0.12 still runs");
-    changing(&admitting, FIREWALL).assert_refuses("10.0.0.12 still runs");
-    changing("", &admitting).assert_deletes(&[]);
+    changing(OPEN, "").assert_refuses("10.0.0.12 still runs");
+    changing(admitting, "").assert_refuses("10.0.0.12 still runs");
+    changing(OPEN, admitting).assert_deletes(&[]);
 }
 
 #[test]
 fn a_rollback_does_not_cut_off_a_client() {
-    let admitting = format!("{FIREWALL}\naccess.clients.etcd_client_port = ['10.0.0.12']");
-    let mut site = Site::new("", DELETED);
-    for keys in [FIREWALL, &admitting] {
+    let admitting = "access.clients.etcd_client_port = ['10.0.0.12']";
+    let mut site = Site::new(OPEN, DELETED);
+    for keys in ["", admitting] {
         site = site.edited(keys, DELETED).reporting("none");
         site.assert_deletes(&[]);
     }
@@ -255,8 +257,9 @@ fn a_rollback_does_not_cut_off_a_client() {
 
 #[test]
 fn masters_do_not_begin_to_require_credentials_from_an_agent_of_the_site() {
-    let keys = "vars.mesos_master_flags = { authenticate_slaves = true, credentials = '/etc/site' }";
-    let site = Site::new("", DELETED).edited(keys, DELETED).reporting("none");
+    let keys = "access = { firewall = 'host', secrets = false }
+        vars.mesos_master_flags = { authenticate_slaves = true, credentials = '/etc/site' }";
+    let site = Site::new(OPEN, DELETED).edited(keys, DELETED).reporting("none");
     let process = Some(Process { name: "mesos-slave".to_owned(), id: 7, unit: None });
     let agent = Listener { udp: false, address: "10.0.0.1".to_owned(), port: 5051, process };
     site.bench.hosts.host("m").environment.listeners.push(agent);
@@ -265,23 +268,24 @@ fn masters_do_not_begin_to_require_credentials_from_an_agent_of_the_site() {
     assert!(failed[0].seen.contains("the masters would require a credential"), "{failed:?}");
     assert!(failed[0].seen.starts_with("m still runs"), "{failed:?}");
 
-    let also_a_node =
-        Site::new("", DELETED).edited(keys, DELETED).with_fact("mesos_master_left_agents", "a2 (10.0.0.12)");
+    let also_a_node = Site::new(OPEN, DELETED)
+        .edited(keys, DELETED)
+        .with_fact("mesos_master_left_agents", "a2 (10.0.0.12)");
     assert!(matches!(also_a_node.with(BGP).apply(), Err(RunError::Checks(_))));
 }
 
 #[test]
 fn a_node_that_only_a_fact_reports_is_protected_and_never_deleted() {
-    let site = Site::new("", DELETED).edited(FIREWALL, DELETED).reporting("none");
+    let site = Site::new(OPEN, DELETED).edited("", DELETED).reporting("none");
     site.with_fact("etcd_left_records", "a2 (10.0.0.12)").with(BGP).assert_refuses("a2 still runs");
-    Site::without_a2("").with_fact("etcd_left_records", "other (10.0.0.99)").assert_deletes(&[DELETION]);
+    Site::without_a2(OPEN).with_fact("etcd_left_records", "other (10.0.0.99)").assert_deletes(&[DELETION]);
 }
 
 #[test]
 fn no_host_loses_its_access_unexamined() {
     let with_nodes = |count: u8| {
         let records = Vec::from_iter((0..count).map(|index| format!("n{index} (10.0.1.{index}) undeclared")));
-        Site::new("", DELETED).edited(FIREWALL, DELETED).reporting(&records.join(", "))
+        Site::new(OPEN, DELETED).edited("", DELETED).reporting(&records.join(", "))
     };
     with_nodes(100).assert_deletes(&[]);
     let Err(RunError::Checks(failed)) = with_nodes(101).apply() else { panic!("not refused") };
@@ -307,7 +311,7 @@ fn nodes_that_no_inventory_declared_stay_and_cost_no_query() {
         "a/../b (10.0.0.99)",
         "--force (10.0.0.99)",
     ] {
-        let mut site = Site::new("", DELETED).reporting(records);
+        let mut site = Site::new(OPEN, DELETED).reporting(records);
         site.assert_deletes(&[]);
         site.bench.skip.insert("left-hosts");
         site.assert_deletes(&[]);
@@ -318,18 +322,18 @@ fn nodes_that_no_inventory_declared_stay_and_cost_no_query() {
 #[test]
 fn a_retiring_node_loses_its_records_only_if_the_run_stops_it() {
     let retiring = |keys: &str| Site::new(keys, Some("['calico-node']")).edited(keys, RETIRED).with(BGP);
-    retiring("").assert_deletes(&[DELETION]);
+    retiring(OPEN).assert_deletes(&["delete the etcd user a2: its permissions", DELETION]);
 
-    let unreachable = retiring(FIREWALL);
+    let unreachable = retiring("");
     unreachable.bench.hosts.host("a2").unreachable = true;
     unreachable.assert_refuses("a2 still runs");
 
-    let mut left_out = retiring("");
+    let mut left_out = retiring(OPEN);
     left_out.desired.pop();
     left_out.bench.skip.insert("left-hosts");
     left_out.assert_deletes(&[]);
 
-    let mut excluded = retiring("");
+    let mut excluded = retiring(OPEN);
     excluded.bench.skip.remove("address");
     excluded.bench.hosts.host("a2").environment.networks[0].address = "10.0.0.99/24".parse().unwrap();
     excluded.assert_deletes(&[]);
@@ -369,7 +373,7 @@ fn an_etcd_member_outside_the_run_may_have_the_only_connection() {
 
 #[test]
 fn tls_is_not_switched_without_an_agent_that_runs() {
-    let mut site = Site::new("", DELETED);
+    let mut site = Site::new(OPEN, DELETED);
     site.desired.retain(|host| host.host.as_str() == "m");
     let file = site.desired[0].files.values().next().unwrap().clone();
     site.desired[0].files.insert("/etc/etcd/tls/ca.pem".parse().unwrap(), file);
@@ -387,7 +391,6 @@ fn the_volumes_of_a_deleted_agent_are_listed() {
         {"id": "/cache", "tasks": [{"host": "a1", "localVolumes": [{}]}, {"host": "a2"}]}]}"#;
     let site = Site::of(
         "cluster = { name = 'demo', release = 'lab', containerizers = ['mesos'] }
-        vars.marathon_options.mesos_role = 'storage'
         hosts = [
             { name = 'm', address = '10.0.0.1', roles = ['master'] },
             { name = 'a1', address = '10.0.0.11', roles = ['agent'] },

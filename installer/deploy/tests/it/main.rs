@@ -26,7 +26,6 @@ mod order;
 mod packages;
 mod policy;
 mod policy_host;
-mod proxies;
 mod reboot;
 mod records;
 mod restore;

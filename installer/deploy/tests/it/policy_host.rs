@@ -34,7 +34,11 @@ impl Site {
     }
 
     fn declare(&mut self, tables: &str) {
-        let (mut bench, desired) = Bench::installed(&format!("{HOSTS}\n{tables}"));
+        self.declare_in(HOSTS, tables);
+    }
+
+    fn declare_in(&mut self, hosts: &str, tables: &str) {
+        let (mut bench, desired) = Bench::installed(&format!("{hosts}\n{tables}"));
         // The other checks need the answers of real services.
         let names = checks::all(&bench.cluster.roles).into_iter().map(|check| &*check.name.leak());
         bench.skip = names.filter(|name| !name.starts_with("policy")).collect();
@@ -135,4 +139,21 @@ fn a_run_without_agents_is_refused_if_the_rules_differ() {
     // They fail the run, and the master can be repaired meanwhile.
     ["a1", "a2"].into_iter().for_each(|agent| site.bench.hosts.host(agent).unreachable = true);
     assert!(!site.apply(ALL).unwrap().all_well());
+}
+
+#[test]
+fn a_network_that_is_gone_is_a_failure_and_a_new_one_is_not() {
+    let inventory = HOSTS.replace(r#"["mesos"]"#, r#"["docker"]"#);
+    let (bench, desired) = Bench::installed(&inventory);
+    let mut site = Site { bench, desired };
+    site.declare_in(&inventory, "networks.pages = {}");
+    let lost = |site: &Site| {
+        let found = site.bench.inspect(&site.desired, |run| run.problems_of_applications().unwrap());
+        Vec::from_iter(found.into_iter().filter(|it| it.name == "policy" && it.fails()).map(|it| it.seen))
+    };
+    assert_eq!(lost(&site), [""; 0]);
+    assert!(site.apply(ALL).unwrap().all_well());
+    assert_eq!(lost(&site), [""; 0]);
+    site.bench.hosts.all().for_each(|mut host| host.profiles.networks.clear());
+    assert!(matches!(&lost(&site)[..], [seen] if seen.ends_with(": pages")), "{:?}", lost(&site));
 }

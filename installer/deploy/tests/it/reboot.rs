@@ -156,17 +156,19 @@ fn a_service_that_would_not_come_back_refuses_the_run() {
 #[test]
 fn the_plan_of_a_single_master_names_the_outage() {
     let reason = |masters| Site::new(masters, 1).reboot("m1").unwrap().plans[0].steps[1].reason.clone();
-    let outage = "zookeeper, etcd, mesos-master, marathon-watchdog, marathon, mesos-dns will be down";
+    let outage =
+        "zookeeper, etcd, mesos-master, marathon-watchdog, volume-gate, marathon, state-copy will be down";
     assert!(reason(1).contains(outage), "{}", reason(1));
-    assert!(reason(1).contains("task names will not resolve"), "{}", reason(1));
+    assert!(reason(1).ends_with("no other host can take over"), "the names stay");
     assert_eq!(reason(3), "rolling reboot");
 
     let (bench, desired) = Bench::installed(
         r#"cluster = { name = "demo", release = "lab", containerizers = ["mesos"] }
-        hosts = [{ name = "m1", address = "10.0.0.1", roles = ["master", "state-copy"] }]"#,
+        vars.state_copy = false
+        hosts = [{ name = "m1", address = "10.0.0.1", roles = ["master"] }]"#,
     );
     let done = Site { bench, desired }.reboot("m1").unwrap();
-    assert!(done.plans[0].steps[1].reason.ends_with("no other host can take over"), "the names stay");
+    assert!(done.plans[0].steps[1].reason.contains("task names will not resolve"));
 }
 
 #[test]

@@ -51,7 +51,7 @@ struct Site {
 
 impl Site {
     fn new() -> Self {
-        Self::of(INVENTORY, |_| {})
+        Self::of(INVENTORY, |bench| volumes::list(bench, &[]))
     }
 
     /// `prepare` changes the hosts before the backup.
@@ -199,7 +199,9 @@ fn new_hosts_get_the_data_once_the_old_ones_are_off() {
     let mut site = Site::new();
     let (mut bench, desired) = Bench::installed(&INVENTORY.replace("10.0.0.", "10.0.2."));
     for mut host in bench.hosts.all() {
+        let lines = std::mem::take(&mut host.lines);
         host.host = MemoryHost::new(format!("new-{}", host.hostname));
+        host.lines = lines;
     }
     bench.skip.clone_from(&site.bench.skip);
     (site.bench, site.desired) = (bench, desired);

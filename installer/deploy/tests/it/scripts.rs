@@ -2,6 +2,7 @@
 //! a full disk, a lost connection.
 
 mod containers;
+mod hosts_file;
 mod mounts;
 
 use std::fs::Permissions;
@@ -20,7 +21,10 @@ use rustix::fs::FlockOperation;
 
 const ENTER: &str = include_str!("../../../config/src/shell/enter.sh");
 const ON_DISK: &str = include_str!("../../../planner/src/plan/actions/on_disk.sh");
-const FILES: &str = include_str!("../../../planner/src/plan/actions/files.sh");
+const FILES: &str = concat!(
+    include_str!("../../../config/src/shell/block.sh"),
+    include_str!("../../../planner/src/plan/actions/files.sh")
+);
 const PACKAGES: &str = concat!(
     include_str!("../../../config/src/shell/hold.sh"),
     include_str!("../../../planner/src/plan/actions/packages.sh")

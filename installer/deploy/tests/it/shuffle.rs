@@ -165,8 +165,11 @@ fn a_new_host_at_the_top_takes_no_duty() {
         let grown = [("a7", "'agent'")].into_iter().chain(together().into_iter().rev()).collect();
         let now = in_run(&cluster(&grown, resolution), &hosts, |_| true);
         let left = differences(&now, &installed);
-        // The new host gets its name and its user in etcd.
-        assert!(left.iter().all(|it| it.ends_with(" blocks") || it == "m1 settings"), "{left:?}");
+        // The new host gets its name, its place in the firewalls, and its user in etcd.
+        let is_expected = |it: &String| {
+            it.ends_with(" blocks") || it.ends_with("/firewall-addresses") || it == "m1 settings"
+        };
+        assert!(left.iter().all(is_expected), "{left:?}");
     }
 }
 

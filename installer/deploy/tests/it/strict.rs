@@ -88,7 +88,6 @@ const CRON: &str = "the run kills 1 task of the framework `cron`: cron.1";
 fn shared_agent() -> (Bench, Vec<DesiredHost>) {
     let (mut bench, desired) = Bench::installed(
         r#"cluster = { name = "demo", release = "lab", containerizers = ["mesos", "docker"] }
-        rollout.strict = true
         hosts = [
             { name = "m", address = "10.0.0.1", roles = ["master"] },
             { name = "a", address = "10.0.0.2", roles = ["agent"] },
@@ -148,13 +147,38 @@ fn docker_kills_its_containers_and_a_drain_or_a_reboot_all_tasks() {
     bench.cluster.rollout.drain = Drain::Never;
     assert_eq!(restart(&bench, &desired, "docker.service").unwrap_err(), CRON);
 
+    assert_eq!(outcome(reboot_agent(&bench, &desired), CHECK).unwrap_err(), both);
+    bench.skip.insert(CHECK);
     assert_eq!(outcome(reboot_agent(&bench, &desired), CHECK).unwrap(), both);
+}
+
+#[test]
+fn a_rollback_kills_the_tasks_of_other_frameworks_only_with_consent() {
+    let (mut bench, desired) = shared_agent();
+    bench.skip.insert(CHECK);
+    // Each of these runs leaves a record.
+    for _ in 0..2 {
+        restart(&bench, &desired, "calico.service").unwrap();
+    }
+    bench.hosts.host("a").pending = ["mesos-slave.service".parse().unwrap()].into();
+    bench.skip.remove(CHECK);
+    assert_eq!(outcome(bench.try_rollback(&desired, None, None), CHECK).unwrap_err(), BATCH);
+    bench.skip.insert(CHECK);
+    assert_eq!(outcome(bench.try_rollback(&desired, None, None), CHECK).unwrap(), BATCH);
 }
 
 #[test]
 fn volumes_are_guarded_while_a_host_has_the_role_that_the_inventory_lost() {
     let (mut bench, desired) = shared_agent();
     bench.cluster.rollout.drain = Drain::Never;
+    bench.skip.insert(CHECK);
+    let options = "marathon_options".parse::<model::VarName>().unwrap();
+    bench
+        .cluster
+        .hosts
+        .iter_mut()
+        .for_each(|host| Arc::make_mut(&mut host.vars).insert(options.clone(), json!({})));
+    bench.hosts.host("a").lines.retain(|query, _| query == "/state");
     let role = "/etc/marathon/conf/mesos_role".parse().unwrap();
     bench.hosts.host("m").receipt.as_mut().unwrap().files.insert(role, model::Digest::of("db"));
     let Err(RunError::Whole(refusals)) = reboot_agent(&bench, &desired) else { panic!("it was not refused") };

@@ -37,6 +37,8 @@ fn with(host: MemoryHost) -> Bench {
     let mut bench = Bench::with(&inventory(""));
     // No packages are installed, so the files named in the configuration do not exist.
     bench.skip.insert("module-files");
+    // No agent runs that could list its tasks.
+    bench.skip.insert("other-frameworks");
     let names = std::mem::take(&mut bench.hosts.host("a").names);
     bench.hosts.host("a").host = MemoryHost { hostname: "a".to_owned(), names, ..host };
     bench
@@ -106,6 +108,11 @@ fn everything_is_set_with_its_reason_and_then_nothing_is_left() {
     set port 179/tcp for the cluster (firewalld is running and blocks this traffic)
     set port 5051/tcp for the cluster (firewalld is running and blocks this traffic)
     set port 5051/tcp for 192.168.0.0/16 (firewalld is running and blocks this traffic)
+    set port 53/udp for the cluster (firewalld is running and blocks this traffic)
+    set port 53/udp for 192.168.0.0/16 (firewalld is running and blocks this traffic)
+    set port 53/tcp for the cluster (firewalld is running and blocks this traffic)
+    set port 53/tcp for 192.168.0.0/16 (firewalld is running and blocks this traffic)
+    set port 8123/tcp for the cluster (firewalld is running and blocks this traffic)
     set label svirt_sandbox_file_t of /etc/calico (the current SELinux type is etc_t)
     set protocol 4 for the cluster (firewalld is running and blocks this traffic)
     set label bin_t of /calico (the current SELinux type is default_t)

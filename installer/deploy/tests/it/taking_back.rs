@@ -274,6 +274,23 @@ fn a_rollback_brings_back_the_files_packages_and_units_of_its_run() {
 }
 
 #[test]
+fn a_rollback_stops_a_later_unit_as_the_earlier_inventory_would() {
+    let (bench, set) = (Bench::new(), packages(&[(1, 0), (1, 0), (1, 0)]));
+    let [earlier, mut later] = [false, true].map(|has| all(&BTreeMap::from([(0, 0)]), &[true, true, has]));
+    later.iter_mut().for_each(|host| host.units[2].cleanup = Some("clean up".into()));
+    for desired in [&earlier, &later] {
+        assert!(bench.apply(desired, &set).all_well());
+    }
+    let done = bench.rollback(&later, None);
+    assert!(done.all_well(), "{done:?}");
+    for plan in &done.plans {
+        let Action::Stop(stop) = &plan.steps[0].action else { panic!("{plan:?}") };
+        assert_eq!(stop.cleanup.get().as_deref(), Some("clean up"));
+    }
+    assert!(bench.rollback(&later, Some("run-0")).is_empty());
+}
+
+#[test]
 fn a_rollback_waits_until_members_have_rejoined_unless_their_ports_change() {
     for (port, waits) in [(1, true), (2, false)] {
         let ((bench, set), mut hosts) = (Bench::settled(), three(&[(0, 7)]));

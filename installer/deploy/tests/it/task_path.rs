@@ -17,10 +17,9 @@ impl Site {
     fn installed() -> Self {
         let (mut bench, desired) = Bench::installed(
             "cluster = { name = 'demo', release = 'lab', containerizers = ['mesos'] }
-            access.firewall = 'nftables'
             hosts = [
                 { name = 'm', address = '10.0.0.1', roles = ['master'] },
-                { name = 'a', address = '10.0.0.2', roles = ['agent', 'task-dns'] },
+                { name = 'a', address = '10.0.0.2', roles = ['agent'] },
             ]",
         );
         // The other checks need the responses of real services.
@@ -49,6 +48,7 @@ fn levels(done: &Done) -> Vec<Level> {
 fn apply_fails_until_tasks_can_start_and_then_stops_testing() {
     let new_agent = Site::installed();
     new_agent.0.hosts.host("a").receipt = None;
+    new_agent.0.hosts.host("a").units.clear();
     for site in [new_agent, Site::with_new_firewall()] {
         for _ in 0..2 {
             let done = site.apply(NO_GATEWAY);

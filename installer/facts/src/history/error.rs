@@ -13,6 +13,8 @@ pub enum RecordError {
     Later(LaterFormat),
     /// The record is not valid.
     Damaged(String),
+    /// The host had more firewall rules and system settings than a record may list.
+    TooManySettings,
     /// The record belongs to another host.
     Foreign { cluster: String, host: HostName },
     /// The host had another address.
@@ -45,6 +47,13 @@ impl Explain for RecordError {
             Self::Later(later) => later.explanation().prefixed("the run record "),
             Self::Damaged(why) => Explanation::new(
                 format!("the run record is damaged: {why}"),
+                "Instead of rolling back, run `apply` with the inventory from that run.",
+            ),
+            Self::TooManySettings => Explanation::new(
+                format!(
+                    "the run exceeded the limit of {} firewall rules and system settings, so it cannot be restored",
+                    config::receipt::MOST_SETTINGS
+                ),
                 "Instead of rolling back, run `apply` with the inventory from that run.",
             ),
             Self::Foreign { cluster, host } => Explanation::new(

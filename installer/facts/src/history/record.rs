@@ -196,6 +196,9 @@ impl Record {
             }),
         };
         let record: Self = record.map_err(damaged)?;
+        if record.system.len() > MOST_SETTINGS {
+            return Err(RecordError::TooManySettings);
+        }
         match record.fault() {
             Some(fault) => Err(RecordError::Damaged(fault)),
             None => Ok(record),
@@ -204,16 +207,11 @@ impl Record {
 
     /// Checks the constraints that the fields' types do not enforce, and describes the first violation.
     fn fault(&self) -> Option<String> {
-        let Self { packages, provided, mirrored, files, blocks, settings, system, units, .. } = self;
+        let Self { packages, provided, mirrored, files, blocks, settings, units, .. } = self;
         let names: Vec<&UnitName> = units.iter().map(|unit| &unit.name).collect();
         let of_units = units.iter().map(|unit| unit.packages.len() + unit.reads.len() + unit.health.len());
         let entries = packages.len() + provided.len() + mirrored.len() + files.len() + blocks.len();
         let entries = entries + settings.len() + of_units.sum::<usize>();
-        if system.len() > MOST_SETTINGS {
-            return Some(format!(
-                "it exceeds the limit of {MOST_SETTINGS} firewall rules and system settings"
-            ));
-        }
         let is_long = units.len() > MOST_UNITS || entries > MOST;
         if is_long || !is_unique(&names) {
             return Some("the record has too many entries, or lists a unit twice".to_owned());
@@ -323,6 +321,14 @@ impl Record {
             .into_iter()
             .map(|unit| unit.managed(&self.settings, inventory, known, cluster))
             .collect();
+        let units = units?;
+        // Units that only the inventory has leave the host as if their role had been removed: in the order of their
+        // dependencies, and with their cleanup scripts. No member leaves, since the members are the same.
+        let is_later = |now: &&ManagedUnit| !now.quorum && units.iter().all(|then| then.name != now.name);
+        let left = inventory.left.iter().chain(inventory.units.iter().filter(is_later)).cloned().collect();
+        let staying = inventory.units.iter().filter(|now| units.iter().any(|then| then.name == now.name));
+        let stored = staying.flat_map(|unit| &unit.settings).filter(|setting| setting.stored_by_unit);
+        let kept_settings = stored.map(|setting| setting.name.clone()).collect();
         let mut files = self.files;
         for (path, file) in &mut files {
             if path.as_str() == ADDRESSES_FILE
@@ -350,7 +356,9 @@ impl Record {
             files: files.into_iter().map(|(path, file)| (path, Arc::new(file))).collect(),
             blocks: self.blocks,
             system: self.system.into(),
-            units: units?,
+            units,
+            left,
+            kept_settings,
             // Do not use package mirrors for a rollback. They serve the packages of the current inventory, not those of
             // earlier runs.
             mirrors: None,

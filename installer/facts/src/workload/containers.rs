@@ -24,7 +24,7 @@ pub struct Container {
     pub exit_code: i64,
     /// Whether it is deleted when it exits, as with `--rm`.
     pub removes_itself: bool,
-    /// Whether its restart policy starts it with Docker, whatever its exit code.
+    /// Whether its restart policy starts it at boot. `unless-stopped` does not after any `docker kill`, even with SIGHUP.
     pub starts_with_docker: bool,
     /// The unit that started it.
     pub launcher: Option<Launcher>,
@@ -130,14 +130,16 @@ pub(super) fn parse(items: &Items, listeners: &[Listener<'_>]) -> Option<Vec<Con
             finished: seconds(&state.finished_at),
             exit_code: state.exit_code,
             removes_itself: host_config.auto_remove || launch.removes,
-            starts_with_docker: ["always", "unless-stopped"]
-                .contains(&host_config.restart_policy.name.as_str()),
+            starts_with_docker: host_config.restart_policy.name == "always",
             launcher: launch.launcher,
             is_on_calico: endpoints.values().any(is_on_calico),
             ports,
             addresses: endpoints.values().filter_map(|endpoint| endpoint.address.parse().ok()).collect(),
             awaits_start: !state.running
-                && items.get("stopped").contains(&format!("{id} {} ", state.started_at)),
+                && items.get("stopped").lines().any(|line| {
+                    // A line without an image is of a container whose failure a run has reported.
+                    matches!(Vec::from_iter(line.split_whitespace())[..], [own, started, _, _, ..] if own == id && started == state.started_at)
+                }),
             id,
             name,
         })

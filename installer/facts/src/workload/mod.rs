@@ -37,6 +37,8 @@ pub struct Workload {
     pub docker: Option<Daemon>,
     /// The running containers, and the stopped ones that a run has noted. Tasks are left out.
     pub containers: Vec<Container>,
+    /// The names of the containers that are tasks, or that tasks have started.
+    pub tasks: Vec<String>,
     /// The listening TCP ports below the ephemeral range with their programs, without those of tasks.
     pub ports: BTreeMap<u16, String>,
     /// `None` if the agent is not running, and empty if it has not registered.
@@ -109,7 +111,7 @@ impl Workload {
 
         let ephemeral: Option<u16> =
             items.get("ephemeral-ports").split_whitespace().next().and_then(|low| low.parse().ok());
-        let of_tasks: BTreeSet<u16> = tasks.into_iter().flat_map(|task| task.ports).collect();
+        let of_tasks: BTreeSet<u16> = tasks.iter().flat_map(|task| &task.ports).copied().collect();
         let lasting = listeners
             .iter()
             .filter(|it| it.port < ephemeral.unwrap_or(32768) && !of_tasks.contains(&it.port));
@@ -122,6 +124,7 @@ impl Workload {
         Ok(Self {
             docker: items.0.contains_key("docker").then(|| Daemon::parse(&items)),
             containers,
+            tasks: tasks.into_iter().map(|task| task.name).collect(),
             ports: lasting.map(|it| (it.port, format!("{:.30}", it.program))).collect(),
             agent_id: items.0.get("agent").map(last_part),
             addresses: items.get("addresses").lines().filter_map(address).take(MOST).collect(),

@@ -31,12 +31,6 @@ impl Document {
         Self::of_files(vec![source.clone()], root, diagnostics)
     }
 
-    /// Creates an empty document for a file that is not in TOML format, with `diagnostic` as its only error.
-    pub fn foreign(source: &Source, diagnostic: Diagnostic) -> Self {
-        let root = Table { place: source.place(0..0), entries: Vec::new() };
-        Self::of_files(vec![source.clone()], root, diagnostic.into())
-    }
-
     /// Creates a document from a table that was merged from `files`, in that order. `diagnostics` are the errors that
     /// prevented parts of those files from being read.
     pub fn of_files(files: Vec<Source>, root: Table, diagnostics: Diagnostics) -> Self {
@@ -51,12 +45,6 @@ impl Document {
             broken_lines,
             refused: HashSet::new(),
         }
-    }
-
-    /// Returns the table and the diagnostics so far.
-    pub fn into_parts(self) -> (Table, Diagnostics) {
-        let entries = if let Kind::Table(table) = self.root.kind { table.entries } else { Vec::new() };
-        (Table { place: self.root.place, entries }, self.diagnostics)
     }
 
     /// Returns a location as (file index, byte offset).

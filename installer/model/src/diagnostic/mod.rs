@@ -7,7 +7,6 @@
 mod bounds;
 mod document;
 mod duration;
-mod encoding;
 mod expected;
 mod explanation;
 mod invalid_value;

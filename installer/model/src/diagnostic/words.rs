@@ -52,28 +52,7 @@ fn suggest(word: &str, what: &str, mut candidates: Vec<&str>) -> Suggestion {
     if candidates.is_empty() {
         return Suggestion::Choices(format!("there are no {what}"));
     }
-    // Prefer candidates that have the same first word as the unknown name, such as `mesos` in `mesos_port`. Such names
-    // belong to the same component, so the intended name is usually among them.
-    let own: Vec<&str> = candidates.iter().copied().filter(|other| begins_like(word, other)).collect();
-    // Start with candidates that differ from the unknown name only by whole words that were added or left out. Edit
-    // distance is a poor guide to such a mistake: the closest name by that measure could mean something else.
-    let count = |name: &str| parts(name).count();
-    let within =
-        |one: &str, other: &str| count(one) > 1 && parts(one).all(|part| parts(other).any(|it| it == part));
-    let related: Vec<&str> = own
-        .iter()
-        .copied()
-        .filter(|other| *other != word && (within(word, other) || within(other, word)))
-        .collect();
-    if (1..=3).contains(&related.len()) {
-        return Suggestion::Guess(format!("did you mean {}?", alternatives(related)));
-    }
-    // Try the closest name by edit distance. As a fallback, use a candidate that equals the last word of the unknown
-    // name, because that word identifies the kind of thing. For example, `host_name` suggests `name`, but
-    // `name_resolution` does not.
-    let near = closest(word, own.iter().copied())
-        .or_else(|| closest(word, candidates.iter().copied()))
-        .or_else(|| candidates.iter().copied().find(|other| parts(word).last() == Some(other)));
+    let near = closest(word, candidates.iter().copied());
     // Do not treat similar numbers as typos of each other.
     let is_word = word.contains(|c: char| c.is_alphabetic());
     match near.filter(|_| is_word) {
@@ -82,25 +61,15 @@ fn suggest(word: &str, what: &str, mut candidates: Vec<&str>) -> Suggestion {
             Suggestion::Choices(format!("the {what} are {}", list(candidates)))
         }
         None => {
-            let mut nearest = if own.is_empty() { candidates } else { own };
-            nearest.sort_by_cached_key(|other| strsim::damerau_levenshtein(word, other));
-            nearest.truncate(MOST / 2);
-            Suggestion::Choices(format!("the most similar {what} are {}", list(nearest)))
+            candidates.sort_by_cached_key(|other| strsim::damerau_levenshtein(word, other));
+            candidates.truncate(MOST / 2);
+            Suggestion::Choices(format!("the most similar {what} are {}", list(candidates)))
         }
     }
 }
 
 /// The maximum number of names in a suggestion.
 const MOST: usize = 12;
-
-/// The words that a name is made of.
-fn parts(name: &str) -> impl Iterator<Item = &str> {
-    name.split(['_', '-', '.'])
-}
-
-fn begins_like(one: &str, other: &str) -> bool {
-    parts(one).next() == parts(other).next()
-}
 
 /// Formats words as a list in prose, each in backquotes: `a`, `b` and `c`.
 pub fn list<S: AsRef<str>>(words: impl IntoIterator<Item = S>) -> String {
@@ -167,17 +136,14 @@ mod tests {
         assert_eq!(suggestion("Agents", "roles", roles), "did you mean `agent`?");
         assert_eq!(suggestion("web", "roles", roles), "the roles are `agent`, `master` and `zookeeper`");
         assert_eq!(suggestion("web", "roles", []), "there are no roles");
-        assert_eq!(suggestion("proxy_jump", "keys", ["port", "jump"]), "did you mean `jump`?");
-        // A name of the same component is preferred to an equally similar one.
-        assert_eq!(suggestion("b_port", "keys", ["a_port", "b_ports"]), "did you mean `b_ports`?");
     }
 
     #[test]
     fn of_many_candidates_only_the_nearest_are_listed() {
         let all: Vec<String> = (10..40).map(|number| format!("web_{number}")).collect();
         let all = || all.iter().map(String::as_str).chain(["db_data"]);
-        let told = suggestion("db_journal_folder", "keys", all());
-        assert_eq!(told, "the most similar keys are `db_data`");
-        assert_eq!(suggestion("journal_folder", "keys", all()).matches('`').count(), 12);
+        let told = suggestion("db_dir", "keys", all());
+        assert!(told.starts_with("the most similar keys are `db_data`, "), "{told}");
+        assert_eq!(told.matches('`').count(), 12);
     }
 }

@@ -5,7 +5,7 @@ use super::{
     Check, Input, Problem, architecture, clock, containers, data_space, downgrade, etcd_upgrade, firewall,
     flags, frameworks, host, identity, images, left_out, membership, mounts, moved_data, other_clusters,
     peers, policy, ports, protections, remaining, repositories, requirements, restore, running_apps, secrets,
-    security, source_address, tls, transaction, unit_files, update, work_dir,
+    security, source_address, tls, transaction, undo, unit_files, update, work_dir,
 };
 use facts::finding::{Finding, Level};
 
@@ -344,7 +344,8 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     BuiltIn {
         name: "secrets",
         about: "the secrets file (`[access] secrets`) matches the secrets on the hosts (if only some differ, \
-             the check warns that the run replaces them)",
+             the check warns that the run replaces them); a CI job generates secrets or a CA only at a path that \
+             the inventory sets",
         looks_at: "the secrets in the files that the tool wrote on the hosts",
         why: "with a secrets file that is missing, empty or from another cluster, the run would replace all \
              secrets on the hosts",
@@ -411,12 +412,13 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     BuiltIn {
         name: "tls-revocation",
         about: "the run does not change the certificate revocation list unnoticed: the check warns if \
-             certificates are revoked or become valid again",
+             certificates are revoked or become valid again (`[rollout] strict` refuses a rollback or an \
+             outdated CA directory that makes a host's certificate valid again)",
         looks_at: "the revocation list on the host, compared with the one that the run would install",
         why: "a host with a revoked certificate is denied access, and an outdated copy of the CA directory \
              would make revoked certificates valid again",
         remedy: "include the host in the run, or get the current CA directory",
-        level: Level::Warned,
+        level: Level::Failed,
         commands: &[Apply, Restore],
         judge: Judge::Facts(tls::revocation),
     },
@@ -430,6 +432,17 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         level: Level::Failed,
         commands: &[Apply],
         judge: Judge::Answers(running_apps::takeover),
+    },
+    BuiltIn {
+        name: "undo",
+        about: "a rollback switches neither TLS nor credentials on or off, and leaves the masters with no later \
+             user or role of Marathon",
+        looks_at: "the files and settings in the run record, compared with the host's receipt",
+        why: "etcd, ZooKeeper and the masters keep state that the earlier files alone do not undo",
+        remedy: "restore the setting in the inventory, and run `apply`",
+        level: Level::Failed,
+        commands: &[Rollback],
+        judge: Judge::Facts(undo::irreversible),
     },
     BuiltIn {
         name: "work-dir",
@@ -491,7 +504,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         about: "a firewall closes the cluster's ports to strangers",
         looks_at: "`firewall` in `[access]`, the `clients` of each port, and whether firewalld is running",
         why: "ZooKeeper and Mesos cannot authenticate all clients, so whoever reaches them controls the cluster",
-        remedy: "set `firewall` in `[access]` to \"nftables\", or to \"external\" if you protect the ports yourself",
+        remedy: "remove `firewall` from `[access]`, or set it to \"external\" if you protect the ports yourself",
         level: Level::Warned,
         commands: &[Apply, Restore, Verify],
         judge: Judge::Facts(security::exposure),
@@ -642,8 +655,8 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     },
     BuiltIn {
         name: "remaining-hosts",
-        about: "at most half of the hosts are excluded by other checks, and each role that the remaining \
-             hosts depend on keeps a majority of its hosts",
+        about: "at most half of the hosts are excluded by other checks, each role that the remaining \
+             hosts depend on keeps a majority of its hosts, and a new cluster with TLS keeps its first agent",
         looks_at: "the results of the other checks",
         why: "a problem that affects most hosts probably has a common cause, and services cannot start \
              without the services that they depend on",
@@ -675,6 +688,18 @@ pub(super) const PARTS: &[Part] = &[
         commands: &[Rollback, Reboot],
         judge: Judge::Facts(|input| requirements::of_check(input, "docker-command")),
     },
+    Part {
+        check: "localhost",
+        commands: &[Rollback, Reboot],
+        judge: Judge::Facts(|input| requirements::of_check(&input.changing(), "localhost")),
+    },
+    // This is the inventory's user, which a rollback may be about to replace.
+    Part {
+        check: "task-user",
+        commands: &[Reboot],
+        judge: Judge::Facts(|input| requirements::of_check(&input.changing(), "task-user")),
+    },
+    Part { check: "tls-revocation", commands: &[Rollback], judge: Judge::Facts(tls::revived_by_record) },
     Part { check: "old-secrets", commands: &[Rollback], judge: Judge::Facts(secrets::old_in_record) },
     Part {
         check: "tls-revocation",

@@ -25,11 +25,7 @@ pub(super) fn containers(input: &Input<'_>) -> Vec<Problem> {
             }
             let server = served_by(container, input.cluster, subject.desired, subject.facts);
             if let Some((role, Member { address, port, .. })) = server.filter(|_| fate != Fate::Survives) {
-                let then = if matches!(fate, Fate::Started | Fate::Returns) {
-                    ": it returns directly after Docker"
-                } else {
-                    ""
-                };
+                let then = if fate == Fate::Returns { ": it returns directly after Docker" } else { "" };
                 problems.push(subject.exclude(
                     format!("Docker's restart would stop the container {name}, which serves {address}:{port} of `[external.{role}]`"),
                     format!("Move that server to another host. To accept its outage, {CONSENT}{then}."),

@@ -193,7 +193,7 @@ pub(super) fn kernel_modules(input: &Input<'_>) -> Vec<Problem> {
         if !missing.is_empty() {
             let seen = format!("kernel {} is missing these modules: {missing}", subject.facts.kernel);
             let remedy = "Install the package that contains the kernel modules (`kernel-core` on EL 8, \
-                 `kernel-modules-core` on EL 9).";
+                 `kernel-modules-core` on EL 9, `kernel-uek-modules` with Oracle's kernel).";
             problems.push(subject.exclude(seen, remedy));
         }
         if !forbidden.is_empty() {

@@ -47,6 +47,7 @@ mod security;
 mod source_address;
 mod tls;
 mod transaction;
+mod undo;
 mod unit_files;
 mod update;
 mod work_dir;

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use serde_json::Value as Json;
 
 use super::{Subject, at};
+use config::desired::firewall;
 use config::roles::requires::NamedFiles;
 
 /// Returns the paths that the JSON file refers to but that neither a package nor the tool is known to install. Each
@@ -42,7 +43,10 @@ fn is_certainly_missing(subject: &Subject<'_>, path: &str) -> Option<bool> {
         return None;
     }
     let mut certain = true;
-    for package in &subject.desired.packages {
+    // The firewall's package comes from the distribution, and has nothing that a role's configuration refers to.
+    for package in
+        subject.desired.packages.iter().filter(|package| package.name.as_str() != firewall::PACKAGE)
+    {
         let built = subject.packages.filter(|_| !package.provided).and_then(|set| set.find(&package.name));
         match built.map(|built| built.programs.as_slice()) {
             Some(programs) if programs.iter().any(|program| program.as_str() == path) => return None,

@@ -56,7 +56,42 @@ pub(super) fn remaining(input: &Input<'_>, findings: &[Finding]) -> Vec<Problem>
             format!("Fix the problems on {names} first. {go_on}"),
         ));
     }
+    problems.extend(absent_first_host(input, &left, go_on));
     problems
+}
+
+/// Where only the first host of a role may write the role's shared records, the others cannot start until it has.
+fn absent_first_host(input: &Input<'_>, left: &[&DesiredHost], go_on: &str) -> Option<Problem> {
+    let cluster = input.cluster;
+    let is_installed = |subject: &Subject<'_>, role: &RoleName| {
+        subject.facts.receipt.as_ref().is_some_and(|receipt| receipt.roles.contains(role))
+    };
+    cluster.roles.iter().find_map(|role| {
+        let service = &role.rights.iter().find(|rights| rights.first_host)?.role.value;
+        cluster.ensemble(service.as_str()).filter(|ensemble| !ensemble.rights.is_empty())?;
+        let first = &cluster.with_role(role.name.as_str()).next()?.name;
+        let mut staying =
+            left.iter().filter(|host| host.units.iter().any(|unit| unit.role == role.name)).peekable();
+        let is_needed = staying.peek().is_some() && staying.all(|host| host.host != *first);
+        // An unreachable first host may have done its part long ago, but not if the service itself is new.
+        let members = Vec::from_iter(input.hosts.iter().filter(|subject| subject.host.has(service.as_str())));
+        let is_pending = match input.subject(first) {
+            Some(subject) => !is_installed(subject, &role.name),
+            None => !members.is_empty() && members.iter().all(|member| member.facts.receipt.is_none()),
+        };
+        let has_started = input.hosts.iter().any(|subject| is_installed(subject, &role.name));
+        (is_needed && is_pending && !has_started).then(|| {
+            problem(
+                format!(
+                    "{} cannot start without {first}, which creates its shared settings in {service}",
+                    role.name
+                ),
+                format!(
+                    "Include {first} in the run, or list another of its hosts first in the inventory. {go_on}"
+                ),
+            )
+        })
+    })
 }
 
 fn problem(seen: impl Into<String>, remedy: impl Into<String>) -> Problem {

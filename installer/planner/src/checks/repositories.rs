@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::el7_archives::{CENTOS_ARCHIVE, EPEL_ARCHIVE};
+use super::el7_archives::{CENTOS_ARCHIVE, CENTOS_SECOND_ARCHIVE, EPEL_ARCHIVE};
 use super::transaction::trials;
 use super::{Input, Problem};
 use model::OsRelease;
@@ -45,7 +45,8 @@ fn help(os: OsRelease<'_>, id: &str) -> String {
     let is_of_centos =
         ["base", "updates", "extras", "cr", "fasttrack"].contains(&id) || id.starts_with("centos");
     if os.is_el7() && os.id == "centos" && is_of_centos {
-        archived("CentOS 7", CENTOS_ARCHIVE)
+        let first = archived("CentOS 7", CENTOS_ARCHIVE);
+        format!("{first} If the archive denies access, switch to its copy with `{CENTOS_SECOND_ARCHIVE}`.")
     } else if os.is_el7() && id == "epel" {
         archived("EPEL 7", EPEL_ARCHIVE)
     } else if name == "base" || name.contains("baseos") || name.contains("appstream") {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use camino::Utf8PathBuf;
 use secrecy::ExposeSecret as _;
 
 use super::{Input, Problem, Subject, strict_level};
@@ -17,6 +18,7 @@ use model::{HostPath, RoleName, VarName};
 pub(super) fn secrets(input: &Input<'_>) -> Vec<Problem> {
     let mut problems = unasked(input);
     problems.extend(placeholders(input));
+    problems.extend(generated_in_ci(input.cluster));
     let Cluster { secrets_file: Some(file), drafts, .. } = input.cluster else { return problems };
     let compared: Vec<_> =
         input.hosts.iter().map(|subject| (subject, compare(input.cluster, subject))).collect();
@@ -27,14 +29,7 @@ pub(super) fn secrets(input: &Input<'_>) -> Vec<Problem> {
          `--skip-check secrets`."
     );
     for (subject, (_, others)) in compared.into_iter().filter(|(_, (_, others))| !others.is_empty()) {
-        problems.push(if drafts.begun.contains(file) && is_theirs {
-            let seen = format!(
-                "the host has the secrets {}, but {file} contains only secrets taken from environment \
-                 variables",
-                few(&others)
-            );
-            subject.problem(Level::Failed, seen, &restore)
-        } else if drafts.begun.contains(file) {
+        problems.push(if drafts.begun.contains(file) {
             subject.problem(
                 Level::Failed,
                 format!("the host has secrets, but {file} is missing or empty"),
@@ -227,4 +222,27 @@ fn unasked(input: &Input<'_>) -> Vec<Problem> {
         ))
     };
     input.hosts.iter().filter_map(problem).collect()
+}
+
+/// Reports the secrets and the CA that a CI job would generate. It may keep them only where the inventory says so.
+fn generated_in_ci(cluster: &Cluster) -> Vec<Problem> {
+    let problem = |path: &Utf8PathBuf| {
+        let (key, name) = match cluster.secrets_file.as_ref() == Some(path) {
+            true => ("access.secrets", "`secrets` in `[access]`"),
+            false => ("tls.dir", "`dir` in `[tls]`"),
+        };
+        let seen = format!("this CI job generates {path}, and the cluster cannot be managed without it");
+        let (level, remedy) = match cluster.omitted.contains(key) {
+            true => (
+                Level::Failed,
+                format!(
+                    "Generate it with `plan` on your own machine, and give the job a copy (docs/team.md). If the \
+                     job has a directory that outlives it, or the cluster is disposable, set {name}."
+                ),
+            ),
+            false => (Level::Warned, "Store it safely before the job ends.".to_owned()),
+        };
+        Problem { host: None, level, seen, remedy }
+    };
+    cluster.drafts.begun.iter().filter(|_| cluster.drafts.is_in_ci).map(problem).collect()
 }

@@ -114,7 +114,7 @@ fn open_to_everyone(input: &Input<'_>) -> Option<Problem> {
     let installs =
         input.hosts.iter().any(|subject| subject.facts.receipt.is_none() && !subject.host.roles.is_empty());
     let warning = input.cluster.firewall.open_to_everyone().filter(|_| installs)?;
-    let remedy = "List only the operators' networks in `[access] from`.".to_owned();
+    let remedy = "List only the operators' own addresses in `[access] from`.".to_owned();
     Some(Problem { host: None, level: Level::Warned, seen: warning.message, remedy })
 }
 
@@ -124,7 +124,7 @@ fn unprotected_ports(input: &Input<'_>) -> Option<Problem> {
         FirewallKind::External => return None,
         FirewallKind::Nftables => "List the `clients` of these ports in their role files.",
         FirewallKind::Host => {
-            "Set `firewall = \"nftables\"` in `[access]`, and list the operators' networks in `from`. If \
+            "Remove `firewall` from `[access]`, and list the operators' own addresses in `from`. If \
              another firewall protects the ports, set `firewall = \"external\"`."
         }
     };

@@ -1,12 +1,14 @@
 //! Checks that services will trust each other's certificates, during the run and after it.
 
-use super::{Input, Problem, Subject};
+use super::{Input, Problem, Subject, strict_level};
 use crate::plan::{Action, Step};
 use config::resolve::{Certificate, Unsigned};
 use config::tls::{self, Revocation};
 use facts::finding::Level;
 use model::HostPath;
-use model::diagnostic::few;
+use model::diagnostic::{few, quantity};
+
+const REVIVE: &str = "To continue anyway, pass `--skip-check tls-revocation`.";
 
 /// Checks that the CA file on the host and the CA file that would replace it each trust the certificates that go with
 /// the other. Both files are in use during a run, because hosts are changed one at a time.
@@ -163,7 +165,15 @@ pub(super) fn revocation(input: &Input<'_>) -> Vec<Problem> {
                  certificate.",
             ));
         }
-        if change.restored.iter().filter(|host| returns(input, host)).count() < change.dropped {
+        // The list also drops expired certificates, so only those of known hosts are certainly revived.
+        let revived = few(change.restored.iter().filter(|host| !returns(input, host)));
+        if input.cluster.rollout.strict && !revived.is_empty() {
+            problems.push(subject.problem(
+                Level::Failed,
+                format!("the revoked certificate of {revived} would become valid again"),
+                format!("The `[tls]` directory is an outdated copy: get the current one. {REVIVE}"),
+            ));
+        } else if change.restored.iter().filter(|host| returns(input, host)).count() < change.dropped {
             problems.push(subject.warn(
                 "the run removes certificates from the revocation list",
                 "This is expected if the revoked certificates have expired. Otherwise the `[tls]` \
@@ -181,6 +191,24 @@ pub(super) fn revocation(input: &Input<'_>) -> Vec<Problem> {
         }
     }
     problems
+}
+
+/// Reports a rollback to a revocation list that is missing certificates which a later run revoked.
+pub(super) fn revived_by_record(input: &Input<'_>) -> Vec<Problem> {
+    let problem = |subject: &Subject<'_>| {
+        let count = subject.desired.files.iter().find_map(|(path, file)| {
+            let there = subject.facts.files.get(path)?.content.as_deref()?;
+            tls::revived(there, file.content.as_bytes()).filter(|count| *count > 0)
+        })?;
+        Some(subject.problem(
+            strict_level(input.cluster.rollout.strict),
+            format!("the rollback makes {} valid again", quantity(count, "revoked certificate")),
+            format!(
+                "To keep the current certificates, run `apply` with the inventory from that run. {REVIVE}"
+            ),
+        ))
+    };
+    input.changing().hosts.iter().filter_map(problem).collect()
 }
 
 fn reissue_help(hosts: &str) -> String {

@@ -4,24 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::ensembles::Ensembles;
 use super::site::SiteHost;
+use crate::omitted::Protection;
 use crate::takeover::{Line, quoted};
 use config::resolve::Cluster;
 use config::roles::{Catalogue, Scope};
 
-const NEXT_STEPS: &str = r#"
-# Next steps, one at a time after the first `apply`: docs/existing-clusters.md
-# [tls]
-# mode = "generate"  # without TLS, etcd accepts any client: docs/tls.md"#;
-
-const NEXT_STEPS_OF_TAKEOVER: &str = r#"# [access]
-# secrets = "secrets.toml"  # passwords for Mesos and Marathon: docs/credentials.md
-# With secrets, Marathon gets its own principal: remove any `marathon_options.mesos_authentication_*` then.
-# firewall = "nftables"  # close the cluster's ports to strangers
-# from = []  # the operators' networks, which may reach the web interfaces: ["10.0.0.0/8"]
-# With volumes, set `mesos_master_flags.max_slave_ping_timeouts = 24`, so that they outlast a reboot: docs/volumes.md
-# For addresses outside Docker, add "mesos" to `containerizers`, and `apps restart` the applications with `ipAddress`.
-# For the names of tasks, add the roles "state-copy" and "mesos-dns" to the masters, and "task-dns" and
-# "task-address-hook" to the agents. Set `mesos_dns_refresh` and `mesos_dns_ttl` to "1s": docs/names.md"#;
+const KEPT_OFF: &str = "
+# The running cluster is missing protections, which the following lines keep off. After the first `apply`, turn them on
+# one at a time: docs/security.md#turning-protections-on";
 
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Options<'a> {
@@ -40,6 +30,8 @@ pub(super) struct Draft<'a> {
     pub(super) containerizers: BTreeSet<&'static str>,
     pub(super) provided: BTreeSet<&'a str>,
     pub(super) ensembles: Ensembles<'a>,
+    /// The protections that the running cluster does not have.
+    pub(super) kept_off: Vec<&'static Protection>,
     pub(super) vars: BTreeSet<Line>,
     pub(super) hosts: Vec<Host<'a>>,
     /// The tables of the network policy.
@@ -104,9 +96,12 @@ impl Draft<'_> {
 
     pub(super) fn text(&self, roles: &Catalogue) -> String {
         let mut text = self.head();
-        if !self.vars.is_empty() {
-            text.push("\n[vars]".to_owned());
-            text.extend(self.vars.iter().map(Line::to_string));
+        text.extend((!self.kept_off.is_empty()).then(|| KEPT_OFF.to_owned()));
+        for table in ["access", "tls", "vars"] {
+            let kept_off = self.kept_off.iter().filter(|protection| protection.table == table);
+            let mut lines = Vec::from_iter(kept_off.map(|protection| protection.line(protection.off)));
+            lines.extend(self.vars.iter().filter(|_| table == "vars").map(Line::to_string));
+            text.extend((!lines.is_empty()).then(|| format!("\n[{table}]\n{}", lines.join("\n"))));
         }
         let mut by_owners: BTreeMap<BTreeSet<usize>, Vec<String>> = BTreeMap::new();
         for (line, owners) in self.owners() {
@@ -133,7 +128,7 @@ impl Draft<'_> {
     }
 
     fn head(&self) -> Vec<String> {
-        let Options { calico_only, user, port, .. } = self.options;
+        let Options { user, port, .. } = self.options;
         let mut text = vec![
             format!("[cluster]\nname = {}\nrelease = {}", quoted(self.name), quoted(&self.release)),
             format!(
@@ -161,9 +156,6 @@ impl Draft<'_> {
             );
         }
         text.push("\n[rollout]\nagents_at_once = 1".to_owned());
-        text.push("strict = true  # refuse to kill the tasks of a framework other than Marathon".to_owned());
-        text.push(NEXT_STEPS.to_owned());
-        text.extend((!calico_only).then(|| NEXT_STEPS_OF_TAKEOVER.to_owned()));
         text
     }
 }

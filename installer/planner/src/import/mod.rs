@@ -19,6 +19,7 @@ use std::sync::Arc;
 
 use self::draft::{Draft, Host};
 use self::ensembles::{Ensembles, serves_calico};
+use crate::omitted::{PROTECTIONS, Protection, TASK_USER};
 use crate::takeover::{Line, pool_lines};
 use config::desired::DesiredHost;
 use config::inventory::{Parsed, PathBase};
@@ -52,6 +53,7 @@ pub fn import(site: &Site, options: &Options<'_>, data: &Data) -> Result<Importe
             .push("no host runs Marathon as a systemd service, so the tool cannot drain agents".to_owned());
     }
 
+    keep_off(&mut draft);
     let (cluster, _) = resolve(&draft, &roles);
     let desired = render::render(&cluster, &templates).unwrap_or_default();
     for host in &mut draft.hosts {
@@ -118,10 +120,31 @@ fn outline<'a>(site: &'a Site, options: Options<'a>, data: &Data) -> Result<Draf
         provided: packages.map(|package| package.as_str()).collect(),
         containerizers,
         ensembles,
+        kept_off: Vec::new(),
         vars: BTreeSet::new(),
         hosts,
         policy: String::new(),
     })
+}
+
+/// Turns off the defaults that would change the running programs. Their settings, such as Marathon's user, follow later.
+fn keep_off(draft: &mut Draft<'_>) {
+    let has_agents = draft.hosts.iter().any(|host| host.roles.contains(&"agent"));
+    let is_in_use = |service: &str| {
+        let Some(program) = Program::ALL.into_iter().find(|program| program.role() == service) else {
+            return false;
+        };
+        draft.hosts.iter().any(|host| host.found.runs(program) && roles::manages(host, program))
+    };
+    // The import gives masters their roles one by one, without `state-copy`.
+    let is_kept_off = |protection: &&Protection| {
+        ![TASK_USER, "state_copy"].contains(&protection.key)
+            && protection.signs.iter().any(|sign| sign.service.is_none_or(is_in_use))
+    };
+    draft.kept_off = PROTECTIONS.iter().filter(is_kept_off).collect();
+    if has_agents {
+        draft.vars.extend([Line::new("task_address_hook", false), Line::new("task_log_megabytes", 0)]);
+    }
 }
 
 fn unread(site: &Site, calico_only: bool) -> Vec<String> {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::draft::Host;
 use super::ensembles::Ensembles;
 use super::site::SiteHost;
 use facts::running::Program;
@@ -41,4 +42,14 @@ pub(super) fn roles(host: &SiteHost, ensembles: &Ensembles<'_>, calico_only: boo
         roles.push("calico-forwarding");
     }
     roles
+}
+
+/// Whether the host's roles include that of the program.
+pub(super) fn manages(host: &Host<'_>, program: Program) -> bool {
+    let included_by: &[&str] = match program {
+        Program::MesosAgent => &["agent"],
+        Program::Docker | Program::CalicoNode | Program::CalicoLibnetwork => &["agent", "site-mesos-agent"],
+        _ => &[],
+    };
+    host.roles.iter().any(|role| *role == program.role() || included_by.contains(role))
 }

@@ -14,7 +14,7 @@ const OF_SITE: [(Program, &str, &str); 7] = [
     (Program::MesosMaster, "port", "5050"),
     (Program::Marathon, "http_port", "8080"),
     (Program::Marathon, "framework_name", "marathon"),
-    (Program::Marathon, "mesos_role", "*"),
+    (Program::Marathon, "mesos_role", "marathon"),
     (Program::MesosAgent, "port", "5051"),
     (Program::MesosAgent, "hostname", "{host}"),
     (Program::MesosAgent, "docker", "docker"),
@@ -29,11 +29,18 @@ pub(super) fn kept(
 ) -> Vec<Line> {
     let line = |difference: &Difference| {
         let line = Line::keeping(difference, host, roles)?;
-        // Where the site has set no flag, a role's safer default applies. The plan lists it.
-        let is_tuning = !difference.is_given && line.entry.is_some();
+        // Where the site has set no flag, a role's safer default applies. The plan lists it. Tasks keep their user.
+        let is_tuning = !difference.is_given && line.entry.is_some() && difference.setting != "mesos_user";
         (!is_tuning && !["cluster", "containerizers"].contains(&line.key.as_str())).then_some(line)
     };
     let mut lines = Vec::from_iter(Difference::all(desired, &found.running).iter().filter_map(line));
+    // An address in `--bip` must be inside `docker_bridge_network`.
+    if lines.iter().any(|line| line.value.contains("--bip=")) {
+        let bridge = found.value(Program::Docker, "bip").and_then(|bip| bip.parse::<ipnet::Ipv4Net>().ok());
+        lines.extend(bridge.map(|it| Line::new("docker_bridge_network", quoted(&it.trunc().to_string()))));
+    }
+    let has_no_role = found.runs(Program::Marathon) && found.value(Program::Marathon, "mesos_role").is_none();
+    lines.extend(Line::of_setting(Program::Marathon, "mesos_role", "", host, roles).filter(|_| has_no_role));
     lines.extend(temporary_work_dirs(found, host).map(|_| Line::new("mesos_allow_tmp_work_dir", true)));
     lines.extend(found.running.domain.iter().map(|domain| Line::new("host_domain", quoted(domain))));
     lines

@@ -74,7 +74,7 @@ impl MemoryHost {
             Action::Reboot(_) => self.reboot(),
             Action::Start(start) => self.start(&start.unit),
             Action::Restart(restart) => self.restart(restart),
-            Action::StartContainers(_) if self.workload.start_containers() => {}
+            Action::StartContainers(_) if self.workload.await_containers() => {}
             Action::StartContainers(_) => return Err("a container does not start".into()),
             Action::Stop(stop) => {
                 self.stop(&stop.unit);
@@ -96,7 +96,7 @@ impl MemoryHost {
     fn restart(&mut self, restart: &Restart) {
         let workload = &mut self.workload;
         match Program::of_unit(restart.unit.as_str()) {
-            Some(Program::Docker) => workload.restart_docker(restart.left_containers.as_deref()),
+            Some(Program::Docker) => workload.restart_docker(restart.containers.as_ref().map(|it| &it.left)),
             Some(Program::MesosAgent) => {
                 workload.agent_id = workload.next_agent_id.take().or(workload.agent_id.take())
             }

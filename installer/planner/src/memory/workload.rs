@@ -13,7 +13,7 @@ use facts::{Answer, Question};
 pub struct MemoryWorkload {
     /// By name.
     pub containers: BTreeMap<String, MemoryContainer>,
-    /// The containers that a restart of Docker has noted, and not started again.
+    /// The containers that a restart of Docker has noted, and that no run has seen running since.
     pub stopped: BTreeSet<String>,
     pub has_live_restore: bool,
     /// The number of Docker's restarts, while the host has containers.
@@ -61,11 +61,14 @@ impl MemoryWorkload {
             let all = json!({"Id": name, "Name": name, "Image": "", "State": state, "HostConfig": config, "NetworkSettings": networks});
             format!("{all}\n")
         });
+        // A container that has run since it was noted has another start time.
+        let has_run = |name: &String| self.containers.get(name).is_some_and(|it| it.crashes);
+        let noted = |name: &String| format!("{name} {} {name}\n", u8::from(has_run(name)));
         let items = [
             ("docker", Some(format!("0\n{}", self.restarts))),
             ("containers", Some(inspected.collect())),
             ("live-restore", self.has_live_restore.then(|| "enabled".to_owned())),
-            ("stopped", Some(self.stopped.iter().map(|name| format!("{name} 0 {name}\n")).collect())),
+            ("stopped", Some(self.stopped.iter().map(noted).collect())),
             ("listeners", Some(self.listeners.clone())),
             ("agent", self.agent_id.clone()),
             ("baseline", self.baseline.clone()),
@@ -77,7 +80,7 @@ impl MemoryWorkload {
     }
 
     /// Restarts Docker. With `left`, starts all other containers again.
-    pub(super) fn restart_docker(&mut self, left: Option<&[String]>) {
+    pub(super) fn restart_docker(&mut self, left: Option<&BTreeSet<String>>) {
         self.listeners.clear();
         if self.containers.is_empty() || self.has_live_restore {
             return;
@@ -91,14 +94,17 @@ impl MemoryWorkload {
         self.start_containers();
     }
 
-    /// Returns whether all noted containers have started.
-    pub(super) fn start_containers(&mut self) -> bool {
-        self.stopped.retain(|name| {
-            self.containers.get_mut(name).is_some_and(|container| {
-                container.is_stopped = container.does_not_start || container.crashes;
-                container.does_not_start
-            })
-        });
-        self.stopped.is_empty()
+    fn start_containers(&mut self) {
+        for (_, container) in self.containers.iter_mut().filter(|(name, _)| self.stopped.contains(*name)) {
+            container.is_stopped &= container.does_not_start || container.crashes;
+        }
+    }
+
+    /// Returns whether all noted containers run.
+    pub(super) fn await_containers(&mut self) -> bool {
+        self.start_containers();
+        let all_exist = self.stopped.iter().all(|name| self.containers.contains_key(name));
+        self.stopped.retain(|name| self.containers.get(name).is_some_and(|it| it.is_stopped));
+        all_exist && self.stopped.is_empty()
     }
 }

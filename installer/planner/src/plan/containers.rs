@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use super::actions::noting_containers;
-use super::{Action, HostPlan, StartContainers, Step};
+use super::{Action, HostPlan, Noting, StartContainers, Step};
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, Member};
 use facts::Facts;
@@ -30,9 +29,7 @@ pub(crate) enum Fate {
     Managed,
     /// `live-restore` keeps it running.
     Survives,
-    /// The run starts it again.
-    Started,
-    /// Its unit or its restart policy starts it again.
+    /// It runs again. After a restart of Docker, the run ensures that.
     Returns,
     /// Docker or its network goes away, or nothing starts it at boot.
     StaysDown,
@@ -94,8 +91,7 @@ pub(crate) fn fates<'a>(
     let loses_calico =
         plan.steps.iter().any(|step| matches!(&step.action, Action::Stop(stop) if is_driver(&stop.unit)))
             && !plan.starts().any(is_driver);
-    let is_live =
-        cause == Cause::Restart && workload.docker.is_some_and(|it| keeps_live_restore(it, plan, desired));
+    let is_live = workload.docker.is_some_and(|it| keeps_live_restore(it, plan, desired));
     // The driver's unit stops the containers on its networks first if it must release their addresses.
     let stops_calico = plan.steps.iter().any(
         |step| matches!(&step.action, Action::Stop(stop) if is_driver(&stop.unit) && !stop.first.is_empty()),
@@ -113,9 +109,8 @@ pub(crate) fn fates<'a>(
             Cause::Restart if container.is_on_calico && loses_calico => Fate::StaysDown,
             Cause::Restart if launcher.is_some_and(|it| it.returns_with_docker) => Fate::Returns,
             Cause::Restart if is_live && !(container.is_on_calico && stops_calico) => Fate::Survives,
-            Cause::Restart if has_policy => Fate::Returns,
             Cause::Restart if container.removes_itself => Fate::Deleted,
-            Cause::Restart => Fate::Started,
+            Cause::Restart => Fate::Returns,
         }
     };
     workload.running().map(|container| (container, fate(container))).collect()
@@ -176,14 +171,20 @@ pub(super) fn outages(plan: &HostPlan, desired: &DesiredHost, facts: &Facts) -> 
         return vec![format!("the host's containers are unknown: {}", why.message)];
     }
     let fates = fates(plan, desired, facts);
-    let is_restart = matches!(cause(plan, facts), Some((_, Cause::Restart)));
+    let is_reboot = matches!(cause(plan, facts), Some((_, Cause::Reboot)));
     let texts = [
-        (Fate::Started, "these containers stop and are started again, so their commands run anew"),
-        (Fate::Returns, "these containers stop, and their units or restart policies run their commands anew"),
-        (Fate::StaysDown, "these containers stop and will not return"),
+        (Fate::Returns, "these containers stop and are started again, so their commands run anew"),
+        (
+            Fate::StaysDown,
+            if is_reboot {
+                "these containers stop and may not return"
+            } else {
+                "these containers stop and will not return"
+            },
+        ),
         (Fate::Deleted, "these containers are deleted and will not return"),
     ];
-    let texts = texts.into_iter().filter(|(fate, _)| is_restart || *fate != Fate::Returns);
+    let texts = texts.into_iter().filter(|(fate, _)| !is_reboot || *fate != Fate::Returns);
     let describe = |(fate, text): (Fate, &str)| {
         let names =
             commas(fates.iter().filter(|(_, own)| *own == fate).map(|(container, _)| &container.name));
@@ -205,7 +206,7 @@ pub fn add_steps(plan: &mut HostPlan, desired: &DesiredHost, facts: &Facts) {
         Some((_, Cause::Removal | Cause::Reboot)) => return,
         Some((_, Cause::Restart)) => {
             let started = start_with_docker(plan, desired, facts);
-            let reason = if started.is_empty() { resumed } else { "they are started directly after Docker" };
+            let reason = "Docker's restart stops them";
             containers.extend(started);
             // A reset's last steps delete the note. Until then, Calico's driver may have to start.
             let is_final = |step: &Step| matches!(step.action, Action::PurgeData(_) | Action::Forget(_));
@@ -223,35 +224,39 @@ pub fn add_steps(plan: &mut HostPlan, desired: &DesiredHost, facts: &Facts) {
             }
         }
     };
-    if facts.has_stopped_containers || !containers.is_empty() {
-        containers.sort();
-        let action = Action::StartContainers(StartContainers { unit: docker.clone(), containers });
-        plan.steps.insert(place, Step::new(action, reason));
-    }
+    containers.sort();
+    let action = Action::StartContainers(StartContainers { unit: docker.clone(), containers });
+    plan.steps.insert(place, Step::new(action, reason));
 }
 
-/// Makes the restart of Docker start containers again, and returns their names. The host gets the exceptions, so a
-/// container that is newer than the plan is started too.
+/// Makes the restart of Docker start containers again, and returns the names of those that the plan knows.
 fn start_with_docker(plan: &mut HostPlan, desired: &DesiredHost, facts: &Facts) -> Vec<String> {
-    let (mut started, mut left) = (Vec::new(), managed_names(desired));
+    let (mut started, known) = (Vec::new(), workload(facts));
+    let mut noting = Noting {
+        is_known: known.is_some(),
+        is_live: known.and_then(|it| it.docker).is_some_and(|it| keeps_live_restore(it, plan, desired)),
+        left: managed_names(desired),
+        ..Noting::default()
+    };
+    noting.left.extend(known.into_iter().flat_map(|it| it.tasks.clone()));
     for (container, fate) in fates(plan, desired, facts) {
+        let name = container.name.clone();
         match fate {
-            Fate::Started => started.push(container.name.clone()),
-            Fate::Survives => {}
-            Fate::Managed | Fate::Returns | Fate::StaysDown | Fate::Deleted => {
-                _ = left.insert(container.name.clone())
+            Fate::Returns => {
+                let launcher = container.launcher.as_ref().filter(|it| it.returns_with_docker);
+                noting.units.extend(launcher.map(|it| (name.clone(), it.unit.clone())));
+                started.push(name);
             }
+            Fate::Survives => {}
+            Fate::Managed | Fate::StaysDown | Fate::Deleted => _ = noting.left.insert(name),
         }
     }
-    let left = Vec::from_iter(left);
     for step in &mut plan.steps {
         match &mut step.action {
-            Action::Restart(restart) if is_docker(&restart.unit) => {
-                restart.left_containers = Some(left.clone())
-            }
+            Action::Restart(restart) if is_docker(&restart.unit) => restart.containers = Some(noting.clone()),
             // These steps of a reset stop containers before Docker restarts.
             Action::Stop(stop) if is_docker(&stop.unit) || !stop.first.is_empty() => {
-                stop.first.insert_str(0, &noting_containers(&left));
+                stop.first.insert_str(0, &noting.commands());
             }
             _ => {}
         }

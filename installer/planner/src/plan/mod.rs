@@ -43,10 +43,10 @@ mod update;
 
 pub use actions::{
     Action, ActionKind, Arm, AwaitHealthy, Batch, CONFIRM_SCRIPT, Confirm, Disable, Drain, Enable,
-    FileChange, Forget, Hold, ImportKey, Invocation, Kept, ManualStep, PackageChange, Packages, Payload,
-    Publish, PurgeData, Reboot, Reload, ReloadSystemd, Remote, RemoveBlock, RemoveFile, RemoveKey, Restart,
-    RestoreFile, RunCommand, ScriptRecord, Set, SetPolicy, SetSystem, Sign, Start, StartContainers, Stop,
-    TestFirewall, Transfer, UnsetSystem, Upload, WriteBlock, WriteFile, cached_name,
+    FileChange, Forget, Hold, ImportKey, Invocation, Kept, ManualStep, Noting, PackageChange, Packages,
+    Payload, Publish, PurgeData, Reboot, Reload, ReloadSystemd, Remote, RemoveBlock, RemoveFile, RemoveKey,
+    Restart, RestoreFile, RunCommand, ScriptRecord, Set, SetPolicy, SetSystem, Sign, Start, StartContainers,
+    Stop, TestFirewall, Transfer, UnsetSystem, Upload, WriteBlock, WriteFile, cached_name,
 };
 pub use actions::{LoadData, MarkRestore, Reconcile, RoleData, SaveData, SendData, SetAside};
 pub use admission::with_admission;
@@ -192,6 +192,9 @@ pub fn receipt(
             receipt.readers.entry(path.clone()).or_default().push(unit.name.clone());
         }
     }
+    let confirmed = facts.receipt.iter().filter(|before| !before.unconfirmed);
+    let earlier = confirmed.flat_map(|before| before.settings.clone());
+    receipt.settings.extend(earlier.filter(|(name, _)| desired.kept_settings.contains(name)));
     receipt.data = facts.receipt.as_ref().map(|before| before.data.clone()).unwrap_or_default();
     receipt.secrets = facts.receipt.as_ref().map(|before| before.secrets.clone()).unwrap_or_default();
     receipt.mounts = facts.receipt.as_ref().map(|before| before.mounts.clone()).unwrap_or_default();

@@ -168,7 +168,6 @@ fn of_unit(
             reasons.extend(gone(unit, desired, facts));
             reasons.extend(other_image(unit, facts));
             reasons.extend(unregistered(unit, facts));
-            reasons.extend(proxied(unit, facts, files));
             if reasons.is_empty() && facts.pending.contains(&unit.name) {
                 reasons.push("an interrupted run did not complete the restart".to_owned());
             }
@@ -300,14 +299,6 @@ fn unregistered(unit: &ManagedUnit, facts: &Facts) -> Option<String> {
     let is_missing =
         unit.name.as_str() == "calico.service" && facts.values.get("calico_node_registered")? == "no";
     is_missing.then(|| "its record is missing in etcd".to_owned())
-}
-
-/// The restart reason of an etcd that uses a proxy, when the plan writes the configuration that disables it.
-fn proxied(unit: &ManagedUnit, facts: &Facts, files: &[Step]) -> Option<String> {
-    let is_proxied = unit.name.as_str() == "etcd.service" && facts.values.get("etcd_uses_proxy")? == "yes";
-    let is_configured =
-        files.iter().filter_map(Step::file).any(|path| path.as_str() == "/etc/etcd/etcd.conf");
-    (is_proxied && is_configured).then(|| "it connects to its peers through the host's proxy".to_owned())
 }
 
 /// The step that reloads systemd's unit files before units are changed, if needed.

@@ -132,6 +132,7 @@ fn line(program: Program, setting: &str, value: &str, host: &ClusterHost, roles:
         {
             Some(Line::list("docker_options", [format!("--bip={value}")]))
         }
+        (Program::Docker, "bip") => set("docker_bridge_network", value),
         (Program::CalicoNode, "image") => set("calico_node_image", value),
         (Program::CalicoNode, "$AS") => set("calico_bgp_as", value),
         (Program::CalicoLibnetwork, "image") => set("calico_libnetwork_image", value),

@@ -73,6 +73,11 @@ fn follow(page: &str, root: &std::path::Path) -> Vec<String> {
             script.push_str("say set\n");
             continue;
         }
+        // This test needs the kernel.
+        if block.ends_with("| grep -x none") {
+            script.push_str("say test\n");
+            continue;
+        }
         // Only the start itself is compared, not the other commands of a first start.
         if let Some(first) = block.strip_prefix("start() { systemctl start ") {
             script.push_str(&format!("say start {}\n", first.split(';').next().unwrap()));
@@ -101,8 +106,10 @@ fn wanted(action: &Action) -> String {
     match action {
         Action::Upload(upload) => format!("upload /srv/re po/{}.rpm", upload.package.name),
         Action::Packages(packages) => {
-            let files: Vec<String> =
-                packages.changes.iter().map(|change| cached(&Digest::of(change.name().as_str()))).collect();
+            // nftables comes from the host's own repositories.
+            let file =
+                |name: &str| if name == "nftables" { name.to_owned() } else { cached(&Digest::of(name)) };
+            let files = Vec::from_iter(packages.changes.iter().map(|change| file(change.name().as_str())));
             format!("packages {}", files.join(" "))
         }
         Action::WriteFile(file) => format!("write {} {} {} {}", file.path, file.owner, file.group, file.mode),
@@ -113,6 +120,7 @@ fn wanted(action: &Action) -> String {
             format!("edit /etc/dnf/dnf.conf: BEGIN-calico-mesos-install {names} END-calico-mesos-install")
         }
         Action::ReloadSystemd(_) => "reload".to_owned(),
+        Action::TestFirewall(_) => "test".to_owned(),
         Action::Set(_) => "set".to_owned(),
         Action::Enable(enable) => format!("enable {}", enable.unit),
         Action::Start(start) => format!("start {}", start.unit),
@@ -173,9 +181,14 @@ fn others_are_waited_for_where_the_graph_does() {
     let ours = headings.iter().position(|heading| heading.contains("mesos-master")).unwrap();
     insta::assert_snapshot!(headings[..=ours].join("\n"), @r"
     Wait for the other ensemble members
+    Wait for the other ensemble members
+    Wait until `cluster-firewall.service` is healthy
+    Wait for the other ensemble members
     Wait until `etcd.service` is healthy
     Wait for the other ensemble members
     Wait until `marathon-watchdog.service` is healthy
+    Wait for the other ensemble members
+    Wait until `volume-gate.service` is healthy
     Wait for the other ensemble members
     Wait until `zookeeper.service` is healthy
     Wait for `zookeeper`

@@ -201,3 +201,30 @@ fn ports_that_touch_are_one_range_in_the_matrix() {
     let reach = Matrix::new(&declared.policy, &declared.site).reach(&task, &task).unwrap();
     assert_eq!(reach.to_string(), "tcp/80:90,92");
 }
+
+#[test]
+fn the_open_cells_are_found_without_trying_all_pairs() {
+    let chain = |count: usize| {
+        let line = |n: usize| {
+            format!("netgroup g{n} inbound allow tcp from netgroup g{}; allow from cidr 10.0.0.0/8\n", n + 1)
+        };
+        declared(&((0..count).map(line).collect::<String>() + OPEN_IN_OTHER_WAYS))
+    };
+    let small = chain(10);
+    let matrix = Matrix::new(&small.policy, &small.site);
+    let open = matrix.cells().filter(|(.., reach)| !reach.is_empty());
+    assert_eq!(Vec::from_iter(matrix.open_cells()), Vec::from_iter(open));
+    let work = |count| {
+        let declared = chain(count);
+        Matrix::new(&declared.policy, &declared.site).candidates().len()
+    };
+    assert!(work(1000) < 11 * work(100));
+}
+
+const OPEN_IN_OTHER_WAYS: &str = "netgroup all inbound deny from netgroup g1; allow udp
+netgroup pool inbound allow from cidr 192.168.0.0/24
+netgroup wide inbound allow from cidr 192.0.0.0/8
+netgroup near inbound allow from tag default_a1
+network near inbound allow from tag shared
+netgroup g2 tag shared
+netgroup g3 tag shared";

@@ -219,8 +219,11 @@ fn has_healthy_task(app: &Value) -> bool {
 fn dechunked(mut body: &str) -> Option<String> {
     let mut whole = String::new();
     loop {
-        let (size, rest) = body.split_once("\r\n")?;
-        let (chunk, rest) = rest.split_at_checked(usize::from_str_radix(size, 16).ok()?)?;
+        let httparse::Status::Complete((start, size)) = httparse::parse_chunk_size(body.as_bytes()).ok()?
+        else {
+            return None;
+        };
+        let (chunk, rest) = body.get(start..)?.split_at_checked(size.try_into().ok()?)?;
         if chunk.is_empty() {
             return Some(whole);
         }

@@ -11,7 +11,7 @@ use model::diagnostic::{few, quantity};
 
 pub(super) const CHECK: NamedCheck = NamedCheck {
     name: "firewall",
-    about: "the nftables firewall admits the clients of each port, and rejects other hosts and the agents' users",
+    about: "the nftables firewall admits the clients of each port, and rejects other hosts and ordinary users",
 };
 
 /// Every host tests the next one. This many also test the ensemble members, which all hosts together would overload.
@@ -21,7 +21,7 @@ const MEMBER_TESTERS: usize = 10;
 enum Caller {
     Client,
     Stranger,
-    /// A user other than root, on an agent whose root is a client.
+    /// A user other than root, on a host whose root is a client.
     User,
 }
 
@@ -73,7 +73,6 @@ fn probes<'a>(cluster: &'a Cluster, host: &ClusterHost) -> Vec<Probe<'a>> {
     let members = cluster.ensembles.values().flat_map(|it| &it.members).filter(|_| *place < MEMBER_TESTERS);
     let targets = members.filter_map(|member| cluster.host(member.name.as_str())).chain([next]);
     let targets: BTreeMap<_, _> = targets.map(|target| (&target.name, target)).collect();
-    let is_agent = cluster.roles_of(host).any(|role| role.runs_tasks());
     let mut probes = Vec::new();
     for target in targets.into_values().filter(|target| target.name != host.name) {
         for filtered in cluster.filtered_ports(target) {
@@ -83,7 +82,7 @@ fn probes<'a>(cluster: &'a Cluster, host: &ClusterHost) -> Vec<Probe<'a>> {
                 probe(Caller::Stranger);
             } else if filtered.is_used_by(host) {
                 probe(Caller::Client);
-                if is_agent && filtered.is_root_only_on(host) {
+                if !filtered.admits_remote_tasks {
                     probe(Caller::User);
                 }
             }

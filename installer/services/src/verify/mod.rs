@@ -13,7 +13,7 @@ mod sessions;
 use std::time::Duration;
 
 use crate::{components, task_path};
-use apps::health;
+use apps::{health, store};
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
 use config::roles::Catalogue;
@@ -41,7 +41,7 @@ pub fn all(roles: &Catalogue) -> Vec<(&str, &str)> {
     let of_components = components::ALL.iter().flat_map(|component| component.proofs());
     let fixed = OF_HOSTS
         .iter()
-        .chain([&firewall::CHECK, &task_path::CHECK])
+        .chain([&firewall::CHECK, &store::TIERS_CHECK, &task_path::CHECK])
         .chain(of_components)
         .chain(health::CHECKS)
         .chain(apps::tasks::CHECKS);
@@ -62,6 +62,7 @@ pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -
         external::questions(cluster, host, desired),
         firewall::questions(cluster, host),
         health::questions(cluster, host, desired),
+        store::tiers_question(cluster, host, desired).into_iter().collect(),
     ];
     for question in of_components.chain(others.into_iter().flatten()) {
         if !questions.contains(&question) {
@@ -91,5 +92,6 @@ pub fn checks(proof: &Proof<'_>) -> Vec<Finding> {
     findings.extend(firewall::checks(proof));
     findings.extend(components::of(proof.cluster).flat_map(|component| component.prove(proof)));
     findings.extend(health::checks(proof));
+    findings.extend(store::tiers(proof));
     findings
 }

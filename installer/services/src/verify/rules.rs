@@ -1,6 +1,6 @@
 //! Evaluates the `[[verify]]` rules of roles.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde_json::Value as Json;
@@ -8,7 +8,7 @@ use serde_json::Value as Json;
 use super::read::{label, of_host, question, read_answer, text, whole};
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
-use config::roles::verify::{AddressOf, Expectation, HostProperty, LineForEach, OnOneHost, VerifyRule};
+use config::roles::verify::{AddressOf, Expectation, HostProperty, OnOneHost, VerifyRule};
 use config::roles::{Catalogue, Role, TimeRef, applies};
 use facts::Question;
 use facts::finding::{Finding, Level};
@@ -255,28 +255,12 @@ fn on_host(
     }
     let mut seen = Vec::new();
     for expected in &rule.expect {
-        if let Some(lines) = &expected.line_for_each
-            && others(proof, lines, about.host).next().is_none()
-        {
-            return (Level::Skipped, format!("no other host has the role {}", lines.role.value));
-        }
         match holds(proof, expected, value, about) {
             Ok(what) => seen.push(what),
             Err(why) => return (Level::Failed, format!("{label}: {why}")),
         }
     }
     (Level::Passed, format!("{label}: {}", seen.join(", ")))
-}
-
-/// Returns the hosts that the command output from `host` must have a line for. These are all other hosts with the role
-/// `lines.role`. Only hosts that this run queried are included, because hosts that `--limit` excludes may not be
-/// installed yet.
-fn others<'p>(
-    proof: &'p Proof<'_>,
-    lines: &'p LineForEach,
-    host: &'p ClusterHost,
-) -> impl Iterator<Item = &'p ClusterHost> {
-    proof.with_role(lines.role.as_str()).map(|asked| asked.host).filter(|other| other.name != host.name)
 }
 
 /// Checks whether a value meets an expectation. Returns a description of the value if it does, or a description of the
@@ -340,9 +324,6 @@ fn holds(
             None => Err(format!("the running version is {said}, but the package {package} is not installed")),
         };
     }
-    if let Some(lines) = &expected.line_for_each {
-        return lines_for_each(proof, lines, &said, host);
-    }
     if let Some(wanted) = &expected.address_of {
         return address_of(proof, wanted, value);
     }
@@ -362,33 +343,6 @@ fn has_all<'a>(value: &Json, words: impl Iterator<Item = &'a str>, seen: &str) -
     };
     let lacks: Vec<&str> = words.filter(|word| !has.iter().any(|has| has == word)).collect();
     verdict(lacks.is_empty(), seen, || format!("{seen}, missing {}", lacks.join(" and ")))
-}
-
-fn lines_for_each(
-    proof: &Proof<'_>,
-    lines: &LineForEach,
-    said: &str,
-    host: &ClusterHost,
-) -> Result<String, String> {
-    let others: Vec<&ClusterHost> = others(proof, lines, host).collect();
-    let mut by_word: BTreeMap<&str, &str> = BTreeMap::new();
-    for line in said.lines() {
-        let words = line.split(|c: char| c.is_whitespace() || c == '|');
-        words.for_each(|word| {
-            by_word.entry(word).or_insert(line.trim());
-        });
-    }
-    let line = |other: &ClusterHost| by_word.get(other.interface().to_string().as_str()).copied();
-    let wrong: Vec<String> = others
-        .iter()
-        .filter_map(|other| match line(other) {
-            Some(line) if line.contains(&lines.with) => None,
-            Some(line) => Some(format!("{}: {line}", other.name)),
-            None => Some(format!("{}: this host's address does not appear in the output", other.name)),
-        })
-        .collect();
-    let count = others.len();
-    verdict(wrong.is_empty(), &format!("{} for each other host ({count})", lines.with), || wrong.join("; "))
 }
 
 fn address_of(proof: &Proof<'_>, wanted: &AddressOf, value: &Json) -> Result<String, String> {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use config::resolve::ClusterHost;
-use config::roles::verify::LineForEach;
+use config::roles::verify::Sessions;
 use facts::finding::Level;
 use facts::proof::Proof;
 use model::diagnostic::quantity;
@@ -17,7 +17,7 @@ const ISOLATED: &str = "the mesh is off, and the host has no peer";
 
 pub(super) fn judge(
     proof: &Proof<'_>,
-    expected: &LineForEach,
+    expected: &Sessions,
     output: &str,
     host: &ClusterHost,
 ) -> (Level, String) {

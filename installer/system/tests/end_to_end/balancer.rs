@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use crate::contracts;
 use crate::harness::{Lab, Run};
+use crate::workload::ask_marathon;
 use testkit::page::Page;
 
 const CONFIG: &str = "curl -sSf http://$(hostname -I | cut -d ' ' -f 1):9090/_haproxy_getconfig";
@@ -13,7 +14,9 @@ const ANSWER: &str = "a task on agent-1";
 
 #[test]
 fn marathon_lb_on_a_host_of_its_own() {
-    let mut lab = Lab::up("balancer", 1, 2);
+    let mut lab = Lab::up("balancer", 1, 2).without_docker();
+    // It begins with the old version, to update it.
+    lab.set("vars", "marathon_lb_version", "1.3");
     let host = |name: &str, place: u8, roles: &[&str]| {
         let mut host = toml::Table::new();
         host.insert("name".to_owned(), name.into());
@@ -38,10 +41,7 @@ fn marathon_lb_on_a_host_of_its_own() {
         lab.on("agent-2", "docker ps --format '{{.Names}} {{.Image}}'"),
         "marathon-lb mesosphere/marathon-lb:v1.3.1"
     );
-    assert!(
-        lab.on("agent-1", &format!("curl -sSf http://{}:9090/_haproxy_health_check", lab.address(103)))
-            .contains("200 OK")
-    );
+    assert!(lab.http("agent-2", 9090, "/_haproxy_health_check").contains("200 OK"));
     let memory = lab.on("agent-2", "docker inspect -f '{{.HostConfig.Memory}}' marathon-lb");
     assert_eq!(memory, (512 * 1024 * 1024).to_string());
 
@@ -86,8 +86,7 @@ fn marathons(lab: &Lab, verb: &str) {
 fn the_plan_announces_the_update_to_1_15(lab: &mut Lab) {
     let image = "mesosphere/marathon-lb:v1.15.0";
     lab.on("agent-2", "! rpm -q marathon-lb115-image");
-    lab.set("vars", "marathon_lb_version", "1.15");
-    lab.set("vars", "marathon_lb_image", image);
+    lab.unset("vars", "marathon_lb_version");
     let run = lab.apply().exit(0);
     let plan = run.events.iter().find(|event| event["type"] == "plan" && event["host"] == "agent-2").unwrap();
     assert!(plan.to_string().contains("requests through this load balancer fail"), "{plan}");
@@ -103,7 +102,6 @@ fn the_manuals_services_are_served_only_with_their_port_and_rule(lab: &mut Lab) 
     let [rules, apps] = &page.blocks[..] else { panic!("{:?}", page.blocks) };
     lab.inventory.extend(rules.text.parse::<toml::Table>().unwrap());
     lab.set("cluster", "containerizers", vec!["mesos", "docker"]);
-    lab.set_roles("agent-1", &["agent", "marathon", "task-address-hook"]);
     // Its Docker has already set the policy DROP for forwarding.
     lab.set_roles("agent-2", &["marathon-lb", "calico-node", "calico-forwarding"]);
     // The only agent could not be drained for its new containerizer.
@@ -144,9 +142,8 @@ fn a_task_answers_through_it(lab: &Lab) {
         r#"{{"cmd": "echo {ANSWER} >index.html; exec python3 -m http.server $PORT0", "ports": [20005], "cpus": 0.1,
         "labels": {{"HAPROXY_GROUP": "external", "HAPROXY_0_VHOST": "web.example.org"}}}}"#
     );
-    let (marathon, front) = (lab.address(101), lab.address(103));
-    let put = "curl -sSf -X PUT -H 'Content-Type: application/json'";
-    lab.on("master-1", &format!("{put} -d '{app}' http://{marathon}:8080/v2/apps/web"));
+    let (request, front) = (ask_marathon("/v2/apps/web"), lab.address(103));
+    lab.on("master-1", &format!("{request} -X PUT -H 'Content-Type: application/json' -d '{app}'"));
     for ask in [format!("http://{front}:20005"), format!("-H 'Host: web.example.org' http://{front}")] {
         let script = format!("[ \"$(curl -sSf {ask})\" = '{ANSWER}' ]");
         lab.eventually_on("master-1", &format!("an answer to {ask}"), &script);
@@ -165,7 +162,7 @@ fn proofs_by_tasks_wait_for_no_other_run(lab: &Lab) {
     lab.run("verify", &["--tasks"]).exit(5);
     lab.run("verify", &[]).exit(0);
     lab.on("master-1", "systemctl stop other-run");
-    assert!(!lab.http("master-1", 8080, "/v2/apps").contains("verify-tasks"), "nothing was launched");
+    assert!(!lab.marathon("/v2/apps").to_string().contains("verify-tasks"), "nothing was launched");
 }
 
 fn checks<'a>(run: &'a Run, name: &str) -> Vec<&'a Value> {

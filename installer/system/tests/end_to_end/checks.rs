@@ -12,7 +12,7 @@ mkdir -p /etc/sysconfig && echo MARATHON_HTTP_CREDENTIALS=admin:hunter2 >/etc/sy
 
 #[test]
 fn everything_that_is_broken_is_said_at_once_and_no_host_is_changed() {
-    let mut lab = Lab::up("checks", 1, 2);
+    let mut lab = Lab::up("checks", 1, 2).without_docker();
     refusals::what_is_wrong_with_keys_and_packages_is_found_before_any_host_is_changed(&mut lab);
     let run = lab.run("validate", &["--hosts"]).exit(0);
     assert!(run.events.iter().any(|event| event["type"] == "check" && event["ok"] == true), "{run}");

@@ -9,9 +9,9 @@ use crate::harness::{Lab, text};
 
 #[test]
 fn callers_without_credentials_are_refused() {
-    let mut lab = Lab::with_defaults("credentials", 1, 1);
+    let mut lab = Lab::up("credentials", 1, 1);
     // The test begins with switching them on in a running cluster.
-    lab.unset("access", "secrets");
+    lab.set("access", "secrets", false);
     lab.install_zookeeper_client("master-1");
     lab.harden(&["master-1", "agent-1"]);
     hardening::apply_fails_until_tasks_can_start(&lab);
@@ -20,13 +20,14 @@ fn callers_without_credentials_are_refused() {
 
     // If the masters required credentials at once, they would reject the agent, which
     // has none yet, and end its tasks.
-    lab.set("access", "secrets", "secrets.toml");
+    lab.unset("access", "secrets");
     let refused = lab.apply().exit(4);
     refused.assert_check("credentials", "master-1", &["mesos_authentication"]);
     refused.assert_check("credentials", "agent-1", &["without a credential"]);
     lab.set("vars", "mesos_authentication", "accepted");
     let mut said = format!("{:?}", lab.apply().exit(0));
     assert!(lab.status_text().contains("admit agents and frameworks without credentials"));
+    lab.run("verify", &[]).exit(0);
     lab.unset("vars", "mesos_authentication");
     said += &format!("{:?}", lab.apply().exit(0));
     assert_eq!(lab.tasks(), tasks, "the tasks went on");
@@ -95,9 +96,9 @@ fn a_lost_file_is_not_made_anew(lab: &mut Lab) {
     lab.set("access", "secrets", "lost.toml");
     lab.apply().exit(4).assert_check("secrets", "master-1", &["lost.toml is missing or empty"]);
     assert!(!lab.path("lost.toml").exists());
-    lab.unset("access", "secrets");
+    lab.set("access", "secrets", false);
     lab.apply().exit(4).assert_check("credentials", "master-1", &["would lose the ZooKeeper password"]);
-    lab.set("access", "secrets", "secrets.toml");
+    lab.unset("access", "secrets");
 }
 
 /// Replaces the secrets that the built-in roles declare, half of them in each of two runs. Returns what the runs said.

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use crate::harness::Lab;
+use crate::workload::ask_marathon;
 use testkit::eventually::{LIMIT, eventually, so};
 
 const AGENTS: [&str; 2] = ["agent-1", "agent-2"];
 const DOCKER_UNITS: [&str; 4] = ["docker", "calico", "calico-libnetwork", "mesos-slave"];
-const ETCD: &str = "http://127.0.0.1:2379/v2/keys/calico/v1";
+const CALICO: &str = "/v2/keys/calico/v1";
 
 #[test]
 fn docker_alone_then_both_containerizers() {
@@ -24,6 +25,7 @@ fn docker_alone_then_both_containerizers() {
         accepted.map(|c| (format!("V{}", u32::from(c)), format!("{c} {c}a{c}"))).collect();
     lab.set("vars", "calico_node_environment", values.clone());
     docker_alone(&lab);
+    a_hung_docker_is_named(&lab);
     lab.on("agent-1", "systemctl stop docker && systemctl start docker");
     lab.eventually_on(
         "agent-1",
@@ -43,6 +45,40 @@ fn docker_alone_then_both_containerizers() {
     another_attribute(&mut lab, &ids);
     a_restart_of_docker_ends_only_its_own_tasks(&mut lab);
     lab.run("verify", &[]).exit(0);
+    containers_outside_mesos_run_again_or_fail_the_host(&mut lab);
+}
+
+fn a_hung_docker_is_named(lab: &Lab) {
+    let signal = |name: &str| lab.on("agent-2", &format!("systemctl kill --kill-who=main -s {name} docker"));
+    signal("STOP");
+    let run = lab.run("status", &["--limit", "agent-2"]);
+    signal("CONT");
+    let services = run.host("agent-2")["services"].as_array().unwrap();
+    let docker = services.iter().find(|it| it["name"] == "docker.service").unwrap();
+    assert!(docker["problem"].to_string().contains("does not respond"), "{run}");
+    let mut others = services.iter().filter(|it| it["healthy"] == false && *it != docker);
+    assert!(others.all(|it| it["problem"].to_string().contains("Docker")), "{run}");
+}
+
+fn containers_outside_mesos_run_again_or_fail_the_host(lab: &mut Lab) {
+    lab.on(
+        "agent-1",
+        r#"set -e; image=$(docker inspect -f '{{.Config.Image}}' calico-node)
+        run() { docker run -d --stop-timeout 1 --entrypoint /bin/sh "${@:2}" $image -c "$1 exec sleep 3600"; }
+        run '' --name db
+        run '' --name linked --restart always --link db
+        run 'trap "" HUP;' --name reloaded --restart unless-stopped && docker kill -s HUP reloaded
+        run '[ ! -e /pid ] || exit 1; : >/pid;' --name server"#,
+    );
+    set_vars(lab, "agent-1", toml::toml! { docker_options = ["--debug"] });
+    let run = lab.run("apply", &["--yes", "--limit", "agent-1"]).exit(1);
+    assert!(run.error("agent-1").contains("the container server exited with status 1"), "{run}");
+    assert_eq!(
+        lab.on("agent-1", "docker inspect -f '{{.State.Running}}' db linked reloaded | xargs"),
+        "true true true"
+    );
+    lab.on("agent-1", "docker rm server");
+    lab.apply().exit(0);
 }
 
 /// The ids of the active agents, by name.
@@ -57,8 +93,7 @@ fn identities(lab: &Lab) -> Vec<(String, String)> {
 
 /// The data about the pool in etcd.
 fn pool(lab: &Lab) -> Value {
-    let answer = lab.on("master-1", &format!("curl -sS {ETCD}/ipam/v4/pool/192.168.0.0-16"));
-    let answer: Value = serde_json::from_str(&answer).unwrap();
+    let answer = lab.etcd("master-1", &format!("{CALICO}/ipam/v4/pool/192.168.0.0-16"));
     serde_json::from_str(answer["node"]["value"].as_str().unwrap_or("null")).unwrap()
 }
 
@@ -67,22 +102,20 @@ fn docker_alone(lab: &Lab) {
     assert_eq!(run.totals(), [3, 0, 0, 0, 0], "{run}");
     // One host applies the settings of the whole cluster.
     assert!(run.planned("agent-1").iter().any(|step| step == "set calico.service"), "{run}");
-    assert!(!run.planned("agent-2").iter().any(|step| step.starts_with("set ")), "{run}");
+    let is_of_cluster = |step: &String| step.starts_with("set ") && step != "set cluster-firewall.service";
+    assert!(!run.planned("agent-2").iter().any(is_of_cluster), "{run}");
     for agent in AGENTS {
         lab.assert_runs(agent, &DOCKER_UNITS, &["docker", "mesos", "calicoctl", "calico-node-image"]);
         lab.on(agent, "! rpm -q net-modules");
         assert_eq!(lab.on(agent, "cat /etc/mesos-slave/containerizers"), "mesos,docker");
         let info = lab.on(agent, "docker info 2>/dev/null");
-        assert!(info.contains(&format!("Cluster Store: etcd://{}:2379", lab.address(101))), "{info}");
+        assert!(info.contains("Cluster Store: etcd://master-1:2379"), "{info}");
         let names = lab.on(agent, "docker ps --format '{{.Names}}' | sort | xargs");
         assert_eq!(names, "calico-libnetwork calico-node");
         assert!(lab.on(agent, "docker logs calico-node").contains("Calico node started successfully"));
     }
     assert_eq!(pool(lab), json!({"cidr": "192.168.0.0/16"}));
-    lab.on(
-        "agent-2",
-        &format!("curl -sSf {}/policy/profile/public/rules", ETCD.replace("127.0.0.1", &lab.address(101))),
-    );
+    lab.on("agent-2", &format!("curl -sSf http://127.0.0.1:379{CALICO}/policy/profile/public/rules"));
     // A network that is created on one host exists on all.
     lab.on("agent-1", "docker network create --driver calico --ipam-driver calico databases");
     assert!(lab.on("agent-2", "docker network ls").contains("databases"));
@@ -169,8 +202,11 @@ fn both(lab: &mut Lab) {
     let docker = AGENTS.map(|agent| lab.started(agent, "docker"));
     lab.set("cluster", "containerizers", vec!["mesos".to_owned(), "docker".to_owned()]);
     let run = lab.apply().exit(0);
-    assert_eq!(run.totals(), [2, 1, 0, 0, 0], "only agents change: {run}");
-    let began = AGENTS.map(|agent| run.position("step-started", agent, "restart"));
+    assert_eq!(run.totals(), [3, 0, 0, 0, 0], "{run}");
+    let admits_agents = |step: &String| step.contains("firewall") || step == "set etcd.service";
+    let of_master = run.planned("master-1");
+    assert!(of_master.iter().all(admits_agents), "the master only admits the new role: {of_master:?}");
+    let began = AGENTS.map(|agent| run.restart(agent, "mesos-slave.service"));
     let (first, later) = if began[0] < began[1] { ("agent-1", began[1]) } else { ("agent-2", began[0]) };
     assert!(run.position("step-finished", first, "wait for mesos-slave.service") < later, "{run}");
     assert_eq!(lab.started("master-1", "mesos-master"), master);
@@ -233,10 +269,7 @@ fn a_restart_of_docker_ends_only_its_own_tasks(lab: &mut Lab) {
         let args = &["sleep", "3600"][usize::from(!container.is_null())..];
         let here = [["hostname", "CLUSTER", "agent-2"]];
         let app = json!({"args": args, "container": container, "cpus": 0.1, "mem": 64, "constraints": here});
-        lab.on(
-            "master-1",
-            &format!("curl -fsS -X PUT -d '{app}' http://{}:8080/v2/apps/{name}", lab.address(101)),
-        );
+        lab.on("master-1", &format!("{} -X PUT -d '{app}'", ask_marathon(&format!("/v2/apps/{name}"))));
     }
     let running = |lab: &Lab| {
         let state: Value = serde_json::from_str(&lab.http("master-1", 5050, "/state")).unwrap();

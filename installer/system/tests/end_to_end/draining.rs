@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use crate::harness::Lab;
+use crate::workload::ask_marathon;
 
 const APP: &str = r#"{"cmd": "sleep 360001", "instances": 5, "cpus": 0.1, "mem": 16}"#;
 
@@ -10,7 +11,7 @@ const APP: &str = r#"{"cmd": "sleep 360001", "instances": 5, "cpus": 0.1, "mem":
 pub(crate) fn tasks_run_elsewhere_before_their_agent_gets_other_attributes(mut lab: Lab) {
     // All five tasks begin on the first agent.
     lab.on("agent-2", "systemctl stop mesos-slave");
-    lab.on("master-1", &format!("curl -fsS -X PUT -d '{APP}' http://{}:8080/v2/apps/web", lab.address(101)));
+    lab.on("master-1", &format!("{} -X PUT -d '{APP}'", ask_marathon("/v2/apps/web")));
     let five = "test $(pgrep -cxf 'sleep 360001') = 5";
     lab.eventually_on("agent-1", "five tasks", five);
     lab.on("agent-2", "systemctl start mesos-slave");

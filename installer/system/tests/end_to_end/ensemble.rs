@@ -11,7 +11,7 @@ const MASTERS: [&str; 3] = ["master-1", "master-2", "master-3"];
 
 #[test]
 fn three_masters_form_quorums_and_are_restarted_one_at_a_time() {
-    let mut lab = Lab::with_defaults("ensemble", 3, 2);
+    let mut lab = Lab::up("ensemble", 3, 2);
     let all_hosts = lab.inventory["hosts"].as_array().unwrap().clone();
     // Only the reboots need a second agent.
     lab.remove_hosts(&["agent-2"]);

@@ -8,7 +8,6 @@ fn a_host_that_is_everything_with_tls_and_a_mesos_of_its_own() {
     lab.set_roles("master-1", &["master", "agent"]);
     lab.set("cluster", "containerizers", vec!["docker".to_owned()]);
     lab.set("packages", "provided", vec!["mesos", "docker"]);
-    lab.set("tls", "mode", "generate");
     lab.set("vars", "mesos_tls", true);
     // Mesos is neither installed nor available in a repository.
     let refused = lab.apply().exit(4);

@@ -40,8 +40,7 @@ fn calico_is_added_beside_mesos_and_removed_again() {
         "docker cluster-store",
         "mesos-agent docker",
         "Tasks that will restart agent-1: gathered.",
-        "so their commands run anew: registry",
-        "restart policies run their commands anew",
+        "so their commands run anew: proxy, monitor, registry",
     ] {
         assert!(words.contains(part), "{part}: {plan:.3000}");
     }
@@ -244,36 +243,36 @@ impl Site {
         let servers = self.on_agents("cat /etc/resolv.conf");
         let without = self.lab.inventory["hosts"].as_array().unwrap().clone();
         let mut hosts = without.clone();
-        for (host, role) in hosts.iter_mut().zip(["state-copy", "task-dns", "task-dns"]) {
-            host["roles"].as_array_mut().unwrap().push(role.into());
-        }
+        hosts[0]["roles"].as_array_mut().unwrap().push("state-copy".into());
         self.lab.set_hosts(hosts);
+        self.lab.unset("vars", "task_dns");
         self.change(apply, &["check"]);
         self.lab.eventually_on("agent-1", "a name", "getent hosts api.marathon.mesos");
 
         self.lab.set_hosts(without);
+        self.lab.set("vars", "task_dns", false);
         self.change(apply, &["check"]);
         assert_eq!(self.on_agents("cat /etc/resolv.conf"), servers);
     }
 
-    /// Enables TLS, secrets and the firewall.
+    /// Deletes the lines with which the import keeps TLS, secrets and the firewall off.
     fn secure(&mut self) {
         let apply = "calico-mesos-install apply inventory.toml --yes";
         self.lab.inventory =
             fs_err::read_to_string(self.lab.path("inventory.toml")).unwrap().parse().unwrap();
-        self.lab.set("tls", "mode", "generate");
+        self.lab.unset("tls", "mode");
         // With the real programs, tasks on Calico networks can be unreachable for some seconds.
         self.change(apply, &["check", "--allow-outages", "--expect", "gets 200"]);
 
         let options = self.lab.inventory["vars"]["marathon_options"].as_table_mut().unwrap();
         options.remove("mesos_authentication_principal").unwrap();
-        self.lab.set("access", "secrets", "secrets.toml");
+        self.lab.unset("access", "secrets");
         self.lab.set("vars", "mesos_authentication", "accepted");
         self.change(apply, &["check", "--expect", "gets 200"]);
         self.lab.unset("vars", "mesos_authentication");
         self.change(apply, &["check", "--expect", "gets 200"]);
 
-        self.lab.set("access", "firewall", "nftables");
+        self.lab.unset("access", "firewall");
         self.change(apply, &["check"]);
         self.run("calico-mesos-install verify inventory.toml --tasks");
         self.run("calico-mesos-install plan inventory.toml --detailed-exitcode");

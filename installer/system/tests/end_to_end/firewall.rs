@@ -34,13 +34,16 @@ pub(crate) const PACKAGES: [&str; 21] = [
 
 /// The cluster's internal ports on each host.
 const INNER: [(&str, u8, &[u16]); 2] = [
-    ("agent-1", 102, &[179, 5051]),
-    ("master-1", 101, &[53, 2181, 2379, 2380, 2888, 3888, 5050, 5055, 8080, 8123]),
+    ("agent-1", 102, &[53, 179, 5051, 8123]),
+    ("master-1", 101, &[53, 2181, 2379, 2380, 2888, 3888, 5050, 5053, 5055, 8080, 8123]),
 ];
 
 #[test]
 fn firewalld_and_network_manager_are_told_what_roles_need() {
-    let mut lab = Lab::up("firewall", 1, 1);
+    let mut lab = Lab::up("firewall", 1, 1).without_docker();
+    // The tool's own table would hide what firewalld admits. `access` has both.
+    lab.set("access", "firewall", "host");
+    lab.unset("access", "from");
     for (host, ..) in INNER {
         lab.install_debs(host, &PACKAGES);
         lab.on(host, "systemctl start firewalld NetworkManager && firewall-cmd --state");

@@ -31,7 +31,7 @@ const MODULE: &str = "---\ndocument: modulemd\nversion: 2\ndata:\n  name: site\n
 
 #[test]
 fn settings_of_hardened_hosts_are_found_before_a_change() {
-    let mut lab = Lab::up("hardened", 3, 1);
+    let mut lab = Lab::up("hardened", 3, 1).without_docker();
     let masters = ["master-1", "master-2", "master-3"];
     masters.iter().for_each(|master| lab.set_roles(master, &["zookeeper", "etcd", "mesos-master"]));
     lab.install_debs("master-2", &["dnf-plugins-core", "python3-dateutil", "python3-six"]);
@@ -48,9 +48,9 @@ fn settings_of_hardened_hosts_are_found_before_a_change() {
     lab.set("cluster", "release", "0.28");
     lab.set_roles("master-1", &["zookeeper", "etcd", "mesos-master", "marathon"]);
     lab.set("vars", "marathon_options", toml::toml! { mesos_user = "apps" });
-    let packages = ["calico-mesos", "calicoctl", "etcd", "marathon", "mesos", "net-modules", "zookeeper"];
+    let packages =
+        ["calico-mesos", "calicoctl", "etcd", "marathon", "mesos", "mesos-dns", "net-modules", "zookeeper"];
     lab.set("packages", "provided", packages.to_vec());
-    lab.set("tls", "mode", "generate");
     let (real, floating) = (lab.address(102), lab.address(202));
     let mut hosts = lab.inventory["hosts"].as_array().unwrap().clone();
     hosts[1].as_table_mut().unwrap().extend(toml::toml! { address = floating ssh = { address = real } });

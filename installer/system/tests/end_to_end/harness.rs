@@ -7,7 +7,6 @@ use std::process::{Child, ChildStdout, Command, Output, Stdio};
 use camino::{Utf8Path, Utf8PathBuf};
 use serde_json::Value;
 
-use system::defaults::differences_from_init;
 use system::packages::{packages, release, shared};
 use system::subnet::Subnet;
 use testkit::eventually::{LIMIT, eventually};
@@ -42,41 +41,9 @@ pub(crate) struct Lab {
     pub(crate) limiting_ssh: Vec<&'static str>,
 }
 
-/// The roles of a master in `init`'s inventory.
-pub(crate) const DEFAULT_MASTER: [&str; 2] = ["master", "state-copy"];
-/// The roles of an agent in `init`'s inventory.
-pub(crate) const DEFAULT_AGENT: [&str; 4] = ["agent", "task-dns", "task-logs", "task-address-hook"];
-
-fn init_inventory() -> toml::Table {
-    text(&Command::new(TOOL).arg("init").output().unwrap().stdout).parse().unwrap()
-}
-
 impl Lab {
-    /// Boots masters and agents, and gives them the inventory that `init` prints: with secrets, TLS and both containerizers.
-    pub(crate) fn with_defaults(name: &str, masters: usize, agents: usize) -> Self {
-        let mut lab = Self::up(name, masters, agents);
-        let mut own = std::mem::replace(&mut lab.inventory, init_inventory());
-        for host in own["hosts"].as_array_mut().unwrap() {
-            let is_agent = host["roles"][0].as_str() == Some("agent");
-            host["roles"] = lab.inventory["hosts"][usize::from(is_agent)]["roles"].clone();
-        }
-        lab.inventory
-            .extend(["hosts", "ssh", "packages"].map(|key| (key.to_owned(), own.remove(key).unwrap())));
-        lab.inventory["vars"].as_table_mut().unwrap().extend(own["vars"].as_table().unwrap().clone());
-        lab.set("cluster", "release", release());
-        lab.assert_differs_from_init_by(&[]);
-        lab
-    }
-
-    /// Checks that these settings and etcd's timeouts are the only differences from `init`'s inventory.
-    #[track_caller]
-    pub(crate) fn assert_differs_from_init_by(&self, settings: &[&str]) {
-        let tuning = ["vars.etcd_election_timeout = 3000", "vars.etcd_heartbeat_interval = 300"];
-        assert_eq!(differences_from_init(&self.inventory), [&tuning, settings].concat());
-    }
-
-    /// Boots masters and agents, with the inventory of `lab up`: no secrets, no TLS, no Docker. That is for tests whose subject
-    /// does not depend on these. `name` tells the folders of tests apart.
+    /// Boots masters and agents, with the inventory of `lab up`: both containerizers, and the defaults. `name` tells the
+    /// folders of tests apart.
     pub(crate) fn up(name: &str, masters: usize, agents: usize) -> Self {
         let dist = packages();
         let root = shared().join(name);
@@ -110,19 +77,19 @@ impl Lab {
         self.set("packages", "repo", dist.as_str());
         self.set("ssh", "identity_file", self.dir().join("id_ed25519").as_str());
         self.set("ssh", "known_hosts", self.dir().join("known_hosts").as_str());
-        // `verify` waits for Mesos-DNS, so all tests have the settings that `init` gives it.
-        let printed = init_inventory();
-        let vars = printed["vars"].as_table().unwrap();
-        for (name, value) in vars.iter().filter(|(name, _)| name.starts_with("mesos_dns_")) {
-            self.set("vars", name, value.clone());
-        }
         // Several clusters share the processors and the disk, and a member that waits for them is no reason for an election.
         self.set("vars", "etcd_heartbeat_interval", 300);
         self.set("vars", "etcd_election_timeout", 3000);
         self
     }
 
-    /// Leaves Marathon and Mesos-DNS out, for a test that does not need them.
+    /// Leaves Docker out, for a test that does not need it.
+    pub(crate) fn without_docker(mut self) -> Self {
+        self.set("cluster", "containerizers", vec!["mesos"]);
+        self
+    }
+
+    /// Leaves Marathon and the masters' Mesos-DNS out, for a test that does not need them.
     pub(crate) fn without_marathon(mut self) -> Self {
         let hosts = self.inventory["hosts"].as_array_mut().unwrap();
         for host in hosts.iter_mut().filter(|host| host["roles"][0].as_str() == Some("master")) {
@@ -408,6 +375,17 @@ impl Run {
         found.unwrap_or_else(|| panic!("no {kind} of {what} on {host}: {self}"))
     }
 
+    /// The position of the event with which a unit's restart begins.
+    #[track_caller]
+    pub(crate) fn restart(&self, host: &str, unit: &str) -> usize {
+        let found = self.events.iter().position(|event| {
+            event["type"] == "step-started"
+                && event["host"] == host
+                && step(event) == format!("restart {unit}")
+        });
+        found.unwrap_or_else(|| panic!("no restart of {unit} on {host}: {self}"))
+    }
+
     /// The started steps in order, each with host, action and subject.
     pub(crate) fn started(&self) -> Vec<String> {
         let started = self.events.iter().filter(|event| event["type"] == "step-started");
@@ -485,6 +463,12 @@ impl Running {
 
 fn event(line: &str) -> Value {
     serde_json::from_str(line).unwrap_or_else(|error| panic!("not JSON ({error}): {line}"))
+}
+
+/// Whether the event starts the transaction with the roles' packages. The firewall's package has one of its own.
+pub(crate) fn begins_installation(event: &Value) -> bool {
+    let is_transaction = event["type"] == "step-started" && event["action"] == "packages";
+    is_transaction && !event["changes"].to_string().contains("nftables")
 }
 
 /// A short form of a step: its action and its subject.

@@ -54,7 +54,7 @@ systemd-run -q --unit=liar python3 /usr/local/bin/marathon.py"#;
 
 #[test]
 fn a_host_that_attacks_every_command_fails_alone() {
-    let mut lab = Lab::up("hostile", 1, 2);
+    let mut lab = Lab::up("hostile", 1, 2).without_docker();
     lab.apply().exit(0);
     let before = OTHERS.map(|host| state(&lab, host));
     lab.on(LIAR, PROGRAM);

@@ -2,8 +2,10 @@
 
 use serde_json::Value;
 
-use crate::harness::Lab;
+use crate::harness::{Lab, begins_installation};
 use crate::{locked_out, taking_back, trespass};
+
+const FIREWALL: &str = "cluster-firewall.service";
 
 /// The moments of a first run at which something is half done.
 type Moment = (&'static str, fn(&Value) -> bool);
@@ -13,15 +15,15 @@ fn moments() -> [Moment; 6] {
         ("an upload is under way", |event| {
             event["type"] == "step-progress" && event["sent"] != event["total"]
         }),
-        ("packages are being installed", |event| began(event, "packages")),
+        ("packages are being installed", begins_installation),
         ("files are being written", |event| began(event, "write-file")),
         // The host may have completed all files of the killed run in the meantime; then the next step is `enable`.
         ("files are written", |event| {
             let is_created = event["step"].as_str().is_some_and(|step| step.starts_with("create /etc/"));
             event["type"] == "step-finished" && is_created || began(event, "enable")
         }),
-        ("a unit is being started", |event| began(event, "start")),
-        ("a unit becomes healthy", |event| began(event, "await-healthy")),
+        ("a service is being started", |event| began(event, "start") && event["unit"] != FIREWALL),
+        ("a service becomes healthy", |event| began(event, "await-healthy") && event["unit"] != FIREWALL),
     ]
 }
 
@@ -31,7 +33,7 @@ fn began(event: &Value, action: &str) -> bool {
 
 #[test]
 fn a_killed_run_is_finished_by_the_next() {
-    let mut lab = Lab::up("killed", 1, 1).without_marathon();
+    let mut lab = Lab::up("killed", 1, 1).without_marathon().without_docker();
     for (what, moment) in moments() {
         let mut run = lab.begin();
         assert!(run.until(moment), "the run never came to: {what}: {}", run.end());
@@ -73,7 +75,7 @@ fn runs_meet_ctrl_c_other_runs_and_other_users() {
 
 fn ctrl_c_ends_the_running_steps_and_tells_what_is_left(lab: &Lab) {
     let mut run = lab.begin();
-    assert!(run.until(|event| began(event, "packages")));
+    assert!(run.until(begins_installation));
     run.interrupt();
     let run = run.end().exit(130);
     let totals = run.totals();
@@ -177,7 +179,7 @@ fn a_package_transaction_outlives_sshd_and_the_next_run_waits_for_it(lab: &mut L
     lab.on("master-1", "touch /run/go-on");
     let run = run.end().exit(0);
     assert_eq!(run.totals(), [1, 0, 0, 0, 0], "{run}");
-    let packages = run.started().iter().filter(|step| step.contains("packages")).count();
+    let packages = run.events.iter().filter(|event| begins_installation(event)).count();
     assert_eq!(packages, 1, "it is not repeated: {run}");
     lab.run("verify", &[]).exit(0);
 }

@@ -8,17 +8,22 @@ const AGENT: &str = "mesos-slave.service";
 const ISOLATION: &str = "/etc/mesos-slave/isolation";
 const RECEIPT: &str = "/var/lib/calico-mesos-install/receipt.json";
 
+/// These units are files of their roles, and in no package.
+const UNPACKAGED: &[&str] = &[
+    "address-cleanup.service",
+    "etcd-relay.service",
+    "marathon-watchdog.service",
+    "state-copy.service",
+    "task-dns.path",
+    "volume-gate.service",
+];
+
 #[test]
 fn a_cluster_is_installed_left_alone_repaired_and_changed() {
-    // The inventory of `lab up`, which users have too. `ensemble` and `rights` restart services with `init`'s, under tasks.
-    let mut lab = Lab::up("life", 1, 2);
+    // `ensemble` and `rights` restart services under tasks in Docker.
+    let mut lab = Lab::up("life", 1, 2).without_docker();
     // A master terminates after this time without ZooKeeper, whose restart takes long on a busy machine.
-    // Agents get as many pings as with `init`, so that commands can run while one is powered off.
-    let flags = toml::toml! {
-        zk_session_timeout = "40secs"
-        max_slave_ping_timeouts = 24
-    };
-    lab.set("vars", "mesos_master_flags", flags);
+    lab.set("vars", "mesos_master_flags", toml::toml! { zk_session_timeout = "40secs" });
     lab.take_steps(&[
         ("first apply", |lab| first_apply(lab)),
         ("second apply", |lab| second_apply(lab)),
@@ -32,6 +37,7 @@ fn a_cluster_is_installed_left_alone_repaired_and_changed() {
         ("another cluster's hosts", another_clusters_hosts),
         ("verify", |lab| drop(lab.run("verify", &[]).exit(0))),
         ("tasks", |lab| tasks::tasks_run_on_agents_until_they_are_removed(lab)),
+        ("Marathon's role", crate::volumes::marathon_loses_and_regains_its_role),
         ("persistent volumes", crate::volumes::data_outlasts_a_reboot_or_its_loss_is_named),
     ]);
     draining::tasks_run_elsewhere_before_their_agent_gets_other_attributes(lab);
@@ -52,7 +58,7 @@ fn first_apply(lab: &Lab) {
     }
     assert_eq!(lab.registered_agents(1), ["agent-1", "agent-2"]);
     assert_eq!(lab.zookeeper_state("master-1"), "standalone");
-    assert!(lab.http("master-1", 2379, "/health").contains(r#""health":"true""#));
+    assert_eq!(lab.etcd("master-1", "/health")["health"], "true");
     assert_eq!(lab.on("agent-1", &format!("stat -c '%U:%G %a' {RECEIPT}")), "root:root 600");
 }
 
@@ -63,7 +69,7 @@ fn second_apply(lab: &Lab) {
     assert_eq!(lab.started("agent-1", AGENT), before);
 
     let status = lab.run("status", &[]).exit(0);
-    for (host, count) in [("master-1", 6), ("agent-1", 4), ("agent-2", 4)] {
+    for (host, count) in [("master-1", 9), ("agent-1", 7), ("agent-2", 7)] {
         let services = status.host(host)["services"].as_array().unwrap();
         assert_eq!(services.len(), count, "{status}");
         for service in services {
@@ -72,10 +78,7 @@ fn second_apply(lab: &Lab) {
                 (&true.into(), &"active".into()),
                 "{status}"
             );
-            // These are files of their roles, and in no package.
-            let is_file = ["address-cleanup.service", "etcd-relay.service", "marathon-watchdog.service"]
-                .iter()
-                .any(|it| service["name"] == *it);
+            let is_file = UNPACKAGED.iter().any(|it| service["name"] == *it);
             assert_eq!(service["version"].is_string(), !is_file, "{status}");
         }
     }

@@ -22,7 +22,7 @@ client.stop()"#;
 
 #[test]
 fn members_come_and_go_and_all_data_stays() {
-    let mut lab = Lab::with_defaults("members", 5, 1);
+    let mut lab = Lab::up("members", 5, 1);
     // Docker restarts when it gets another member of etcd, and no other agent could take its task.
     lab.set("rollout", "drain", "never");
     // Marathon and Mesos-DNS come, go and move with the third master.

@@ -68,7 +68,6 @@ struct Network {
 #[test]
 fn who_reaches_whom() {
     let mut lab = Lab::up("network", 1, 2);
-    lab.set("cluster", "containerizers", vec!["mesos".to_owned(), "docker".to_owned()]);
     lab.set("vars", "mesos_master_flags", toml::toml! { zk_session_timeout = "40secs" });
     lab.set("vars", "ip_pool_nat_outgoing", true);
     lab.apply().exit(0);
@@ -250,11 +249,15 @@ impl Network {
             calicoctl status",
         );
         assert!(said.contains("node-to-node mesh") && said.contains("Established"), "{said}");
+        // The firewall keeps tasks from the master's own ports.
+        self.lab.on("master-1", "systemd-run -q --unit=web python3 -m http.server 8000");
+        self.lab.eventually_on("agent-1", "the web server", &format!("curl -sSf http://{master}:8000"));
         // The answer arrives only if the connection has the host's address.
         let probe = format!(
-            "nsenter -t $(docker inspect -f '{{{{.State.Pid}}}}' red-1) -n curl -sS -m 5 -o /dev/null -w '%{{http_code}}' http://{master}:5050/health"
+            "nsenter -t $(docker inspect -f '{{{{.State.Pid}}}}' red-1) -n curl -sS -m 5 -o /dev/null -w '%{{http_code}}' http://{master}:8000"
         );
         assert_eq!(self.on("agent-1", &probe), "200");
+        self.lab.on("master-1", "systemctl stop web");
     }
 
     fn what_ended_is_taken_away(&mut self) {
@@ -278,7 +281,9 @@ impl Network {
             self.lab.eventually_on(agent, "no route", &format!("! ip route | grep '^{gone} '"));
         }
         self.on("agent-1", "ip route del 192.168.99.0/24 dev eth0");
-        assert!(!self.on("agent-1", "etcd calico").contains(&format!("{gone}/32")));
+        let records = self.on("agent-1", "etcd calico/v1");
+        let is_recorded = |address: &str| records.contains(&format!("{address}/32"));
+        assert!(is_recorded(&self.members["blue-3"].1) && !is_recorded(&gone), "{records}");
         self.assert_is_free(&gone);
         for (agent, names) in [("agent-1", "blue-1 red-1 red-2"), ("agent-2", "blue-3")] {
             self.on(agent, &format!("docker rm -f {names} >/dev/null; ! ip -o link | grep ': cali'"));
@@ -332,8 +337,9 @@ impl Network {
         assert_eq!(reserve("192.168.7.7"), r#"{"error": null}"#);
         self.on("agent-1", r#"plugin release '{"ips":["192.168.7.7"]}'"#);
         self.assert_is_free("192.168.7.7");
-        // Concurrent allocations on both hosts never return the same address.
-        let many = "for i in 1 2 3 4 5 6; do plugin allocate '{\"hostname\":\"h\",\"uid\":\"many\",\"num_ipv4\":4,\"num_ipv6\":0}' | field \"['ipv4']\"; done";
+        // Concurrent allocations on both hosts never return the same address. Both use the blocks of `agent-2`, which only it
+        // and the first agent may claim.
+        let many = "for i in 1 2 3 4 5 6; do plugin allocate '{\"hostname\":\"agent-2\",\"uid\":\"many\",\"num_ipv4\":4,\"num_ipv6\":0}' | field \"['ipv4']\"; done";
         let given = std::thread::scope(|scope| {
             let hosts = AGENTS.map(|agent| scope.spawn(move || self.on(agent, many)));
             hosts.map(|host| host.join().unwrap()).join("\n")

@@ -89,10 +89,10 @@ fn package(directory: &Utf8PathBuf, prefix: &str) -> Utf8PathBuf {
 
 #[test]
 fn what_is_wrong_with_one_host_concerns_that_host_alone() {
-    let lab = Lab::up("troubles", 1, 4).without_marathon();
-    // A full disk, a missing package manager, a port in use; agent-4 has no problem.
+    let lab = Lab::up("troubles", 1, 4).without_marathon().without_docker();
+    // A full disk, a missing package manager, a port in use; agent-1 has no problem.
     lab.on(
-        "agent-1",
+        "agent-4",
         "mkdir -p /var/cache/calico-mesos-install && \
          mount -t tmpfs -o size=64k none /var/cache/calico-mesos-install",
     );
@@ -101,7 +101,7 @@ fn what_is_wrong_with_one_host_concerns_that_host_alone() {
 
     let refused = lab.apply().exit(4);
     assert_eq!(refused.started(), Vec::<String>::new(), "found before anything is sent");
-    refused.assert_check("disk-space", "agent-1", &["/var/cache/calico-mesos-install", "Free some space"]);
+    refused.assert_check("disk-space", "agent-4", &["/var/cache/calico-mesos-install", "Free some space"]);
     refused.assert_check("package-manager", "agent-2", &["dnf", "Install dnf"]);
     refused.assert_check("ports", "agent-3", &["5051", "python3", "squatter.service"]);
     assert!(refused.to_string().contains("3 of 5 hosts are excluded"), "{refused}");
@@ -109,15 +109,15 @@ fn what_is_wrong_with_one_host_concerns_that_host_alone() {
     // Two of five are excluded and the others are finished. Without a look at its ports, the third fails by itself.
     let run = lab.apply_impatiently("mesos-agent", &["--skip-check", "ports"]).exit(1);
     assert_eq!(run.totals(), [2, 0, 1, 0, 2], "{run}");
-    assert_error(&run, "agent-1", &["disk-space", "Free some space"]);
+    assert_error(&run, "agent-4", &["disk-space", "Free some space"]);
     assert_error(&run, "agent-2", &["package-manager", "Install dnf"]);
-    for healthy in ["master-1", "agent-4"] {
+    for healthy in ["master-1", "agent-1"] {
         assert_eq!(run.outcome(healthy), "changed");
     }
     assert_error(&run, "agent-3", &["mesos-slave.service", "journal", "5051"]);
-    assert_eq!(lab.registered_agents(1), ["agent-4"]);
+    assert_eq!(lab.registered_agents(1), ["agent-1"]);
 
-    lab.on("agent-1", "umount /var/cache/calico-mesos-install");
+    lab.on("agent-4", "umount /var/cache/calico-mesos-install");
     lab.on("agent-2", "mv /usr/bin/dnf.away /usr/bin/dnf");
     // systemd keeps starting the agent's service, so the run only waits for it.
     lab.on("agent-3", "systemctl stop squatter");
@@ -128,7 +128,7 @@ fn what_is_wrong_with_one_host_concerns_that_host_alone() {
 
 #[test]
 fn only_hosts_that_depend_on_one_that_fails_are_skipped() {
-    let lab = Lab::up("dependents", 1, 2).without_marathon();
+    let lab = Lab::up("dependents", 1, 2).without_marathon().without_docker();
     lab.on("master-1", "systemd-run -q --unit=squatter python3 -m http.server 5050");
     let run = lab.apply_impatiently("mesos-master", &["--skip-check", "ports"]).exit(1);
     assert_eq!(run.totals(), [0, 0, 1, 0, 2], "{run}");

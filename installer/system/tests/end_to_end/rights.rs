@@ -6,7 +6,7 @@ use crate::network::PRELUDE;
 
 #[test]
 fn a_certificate_allows_what_its_host_needs_until_the_host_leaves() {
-    let mut lab = Lab::with_defaults("rights", 3, 2);
+    let mut lab = Lab::up("rights", 3, 2);
     ["master-2", "master-3"].iter().for_each(|member| lab.set_roles(member, &["etcd"]));
     let all = lab.inventory["hosts"].as_array().unwrap().clone();
     let with = |names: &[&str]| {

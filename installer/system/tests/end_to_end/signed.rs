@@ -3,8 +3,9 @@
 use std::process::{Child, Command, Stdio};
 
 use camino::{Utf8Path, Utf8PathBuf};
+use serde_json::Value;
 
-use crate::harness::{Lab, Run, text};
+use crate::harness::{Lab, Run, begins_installation, text};
 
 /// `keys`: the signing key, and another one.
 fn the_tool_accepts_only_named_keys(lab: &mut Lab, dist: &Utf8Path, keys: [&Utf8PathBuf; 2]) {
@@ -35,7 +36,8 @@ fn the_tool_accepts_only_named_keys(lab: &mut Lab, dist: &Utf8Path, keys: [&Utf8
 
     let run = lab.apply().exit(0);
     let import = run.position("step-finished", "master-1", "import the package key");
-    assert!(import < run.position("step-finished", "master-1", "install"), "{run}");
+    let installs = |event: &Value| event["host"] == "master-1" && begins_installation(event);
+    assert!(import < run.events.iter().position(installs).unwrap(), "{run}");
     lab.on("master-1", "rpm -q gpg-pubkey");
     lab.run("reset", &["--yes"]).exit(0);
     lab.on("master-1", "! rpm -q gpg-pubkey");

@@ -24,6 +24,7 @@ fn obstacles_on_the_hosts_of_others_are_found_before_a_change_and_their_remedies
     lab.on("agent-1", AGENT);
     mesosphere::install(&lab);
     lab.on("master-1", "echo 'exclude=zoo* kernel*' >>/etc/dnf/dnf.conf");
+    protections_must_be_chosen_for_a_running_service(&mut lab);
 
     let run = lab.apply().exit(4);
     assert_eq!(run.started(), Vec::<String>::new());
@@ -46,7 +47,6 @@ fn obstacles_on_the_hosts_of_others_are_found_before_a_change_and_their_remedies
 
     // The remedies, as the findings say them.
     lab.on("master-1", "echo enabled=0 >>/etc/yum.repos.d/gone.repo");
-    lab.set("access", "firewall", "external");
     lab.on(
         "agent-1",
             "dnf -y remove docker-ce-cli && sed -i '/^localpkg/d' /etc/dnf/dnf.conf && hostnamectl set-hostname agent-1 && \
@@ -61,10 +61,28 @@ fn obstacles_on_the_hosts_of_others_are_found_before_a_change_and_their_remedies
     );
     assert_eq!(run.totals(), [2, 0, 0, 0, 0], "{run}");
     run.assert_check("unit-files", "agent-1", &["existing drop-in", "http-proxy.conf"]);
-    let own = |event: &&serde_json::Value| event["type"] == "check" && event["name"] != "kernel-modules";
+    let own = |event: &&serde_json::Value| {
+        event["type"] == "check" && event["name"] != "kernel-modules" && event["name"] != "generated"
+    };
     assert_eq!(run.events.iter().filter(own).count(), 1, "no other finding is left: {run}");
     mesosphere::assert_replaced(&lab);
     lab.on("agent-1", "docker network create --driver calico --ipam-driver calico databases");
     lab.run("verify", &[]).exit(0);
     lab.run("plan", &["--detailed-exitcode"]).exit(0);
+}
+
+/// The site's ZooKeeper runs, so an omitted key may not turn a protection on.
+fn protections_must_be_chosen_for_a_running_service(lab: &mut Lab) {
+    let refused = lab.apply().exit(4);
+    assert_eq!(refused.started(), Vec::<String>::new());
+    for line in ["secrets = false", "firewall = \"host\"", "mesos_hardening = false"] {
+        assert!(refused.stderr.contains(line), "{line}: {refused}");
+    }
+    lab.set("access", "secrets", "secrets.toml");
+    lab.set("access", "firewall", "nftables");
+    // Only without TLS would Docker send its requests for etcd to the site's proxy.
+    lab.set("tls", "mode", "off");
+    lab.set("vars", "marathon_options", toml::toml! { mesos_user = "nobody" });
+    lab.set("vars", "mesos_hardening", true);
+    lab.set("vars", "state_copy", true);
 }

@@ -7,7 +7,7 @@ const VARIABLE: &str = "CALICO_MESOS_INSTALL_BECOME_PASSWORD";
 
 #[test]
 fn users_become_root_through_sudo_and_passwords_stay_secret() {
-    let mut lab = Lab::up("sudo", 1, 1).without_marathon();
+    let mut lab = Lab::up("sudo", 1, 1).without_marathon().without_docker();
     let cluster = lab.inventory["hosts"].as_array().unwrap().clone();
     // The whole cluster is installed at the end.
     lab.set_roles("master-1", &["zookeeper"]);

@@ -17,14 +17,20 @@ const HOSTS: [&str; 2] = ["master-1", "agent-1"];
 
 #[test]
 fn what_is_there_is_adopted_changes_are_taken_back_and_all_of_it_goes_again() {
-    let mut lab = Lab::with_defaults("taking-back", 1, 1);
+    let mut lab = Lab::up("taking-back", 1, 1);
     lab.install_by_hand("agent-1", &["mesos-0."]);
     lab.on("agent-1", "iptables -A FORWARD -s 198.51.100.1 -o docker0 -j DROP");
     lab.on("agent-1", &format!("echo by-hand >{BY_HAND}; chmod 0640 {BY_HAND}; echo mine >/etc/mesos/note"));
     let listings = HOSTS.map(|host| lab.on(host, LISTING));
     assert!(listings[1].contains("198.51.100.1"), "filter rules are listed: {}", listings[1]);
     let packages = HOSTS.map(|host| lab.on(host, "rpm -qa | sort"));
+    // It begins without three defaults, to roll the steps to them back.
+    lab.set("tls", "mode", "off");
+    lab.set("vars", "task_dns", false);
+    lab.set("vars", "marathon_options", toml::toml! { mesos_user = "root" });
     a_host_with_mesos(&lab);
+    lab.run("rollback", &["--yes"]).exit(4);
+    steps_to_the_defaults_are_undone_or_refused(&mut lab);
     let tasks = lab.launch_workload();
     there_and_back(&mut lab);
     assert_eq!(lab.tasks(), tasks);
@@ -44,22 +50,42 @@ fn a_host_with_mesos(lab: &Lab) {
     let write = steps.iter().find(|step| step["path"] == BY_HAND).unwrap();
     assert_eq!(write["reason"], "the existing file was not written by this tool");
     assert!(write["diff"].as_str().unwrap().contains("\n-by-hand\n"), "{write}");
-    let packages = steps.iter().find(|step| step["action"] == "packages").unwrap()["changes"].to_string();
+    // The first transaction has only the firewall's package.
+    let packages = steps.iter().rfind(|step| step["action"] == "packages").unwrap()["changes"].to_string();
     assert!(!packages.contains("mesos-0.28"), "what is the release's already stays as it is: {packages}");
 
     lab.apply().exit(0);
     lab.on("agent-1", &format!("grep -qx by-hand /var/lib/calico-mesos-install/backup/*{BY_HAND}"));
 }
 
+fn steps_to_the_defaults_are_undone_or_refused(lab: &mut Lab) {
+    let in_force = |lab: &Lab| {
+        let state: Value = serde_json::from_str(&lab.http("master-1", 5050, "/state")).unwrap();
+        (state["frameworks"][0]["user"].clone(), lab.on("agent-1", "cat /etc/resolv.conf"))
+    };
+    let before = in_force(lab);
+    lab.unset("vars", "task_dns");
+    lab.unset("vars", "marathon_options");
+    lab.apply().exit(0);
+    let after = in_force(lab);
+    assert!(after.0 == "nobody" && after.1 != before.1, "{after:?}");
+    lab.run("rollback", &["--yes"]).exit(0);
+    assert_eq!(in_force(lab), before);
+
+    lab.unset("tls", "mode");
+    lab.apply().exit(0);
+    lab.run("rollback", &["--yes"]).exit(4).assert_check("undo", "master-1", &["disable TLS"]);
+}
+
 fn there_and_back(lab: &mut Lab) {
-    lab.run("rollback", &["--yes"]).exit(4);
     lab.set("vars", "mesos_agent_flags", toml::toml! { gc_delay = "2days" });
     lab.apply().exit(0);
     lab.on("agent-1", &format!("grep -qx 2days {FLAG}"));
 
     let list = lab.run("rollback", &["--list"]).exit(0);
     let runs: Vec<&Value> = list.events.iter().filter(|event| event["type"] == "earlier-run").collect();
-    assert_eq!(runs.len(), 2, "{list}");
+    assert_eq!(runs.len(), 5, "{list}");
+    let runs = &runs[3..];
     assert_eq!((&runs[0]["hosts"].as_array().unwrap().len(), &runs[1]["hosts"][0]), (&2, &"agent-1".into()));
     assert!(runs[0]["packages"].to_string().contains("mesos 0.28"), "{list}");
 

@@ -11,7 +11,7 @@ use testkit::eventually::{LIMIT, eventually, so};
 /// The process of the sample `host`.
 const PROCESS: &str = "pgrep -xf 'sleep 360000'";
 
-/// The two agents have no Docker, secrets or TLS. `rights` restarts and drains agents that have all three.
+/// The two agents have no Docker. `rights` restarts and drains agents that have it.
 pub(crate) fn tasks_run_on_agents_until_they_are_removed(lab: &Lab) {
     let launched = apps(lab, "launch", &["host", "group"]);
     assert!(launched.iter().all(|app| app["outcome"] == "running"), "{launched:?}");
@@ -93,8 +93,7 @@ fn apps(lab: &Lab, verb: &str, names: &[&str]) -> Vec<Value> {
 }
 
 fn tasks(lab: &Lab) -> Vec<Value> {
-    let answer: Value = serde_json::from_str(&lab.http("master-1", 8080, "/v2/tasks")).unwrap();
-    answer["tasks"].as_array().unwrap().clone()
+    lab.marathon("/v2/tasks")["tasks"].as_array().unwrap().clone()
 }
 
 fn tasks_by_id(lab: &Lab) -> Vec<String> {
@@ -115,12 +114,8 @@ fn a_task_has_a_network_of_its_own(lab: &Lab, task: &Value) {
     lab.on(task["host"].as_str().unwrap(), &script);
 }
 
-/// The cluster has two agents and `ip_pool_nat_outgoing`: tasks query Mesos-DNS, which is outside of the pool.
+/// The cluster has two agents.
 pub(crate) fn who_of_the_tasks_reaches_whom(lab: &Lab) {
-    for agent in ["agent-1", "agent-2"] {
-        lab.on(agent, &format!("echo 'nameserver {}' >/etc/resolv.conf", lab.address(101)));
-    }
-
     let proof = lab.run("verify", &["--tasks"]).exit(0);
     let edges: Vec<&Value> = proof.events.iter().filter(|event| event["name"] == "task-reach").collect();
     assert_eq!(edges.len(), 12 * 11, "{proof}");
@@ -129,7 +124,10 @@ pub(crate) fn who_of_the_tasks_reaches_whom(lab: &Lab) {
         assert_eq!(check["edge"]["reaches"], check["edge"]["must_reach"], "{check}");
     }
     let known = proof.events.iter().filter(|event| event["name"] == "dns-task" && event["level"] == "passed");
-    assert_eq!(known.count(), 3, "by itself, and by the resolver of each agent: {proof}");
+    let (in_tasks, on_hosts): (Vec<_>, Vec<_>) =
+        known.partition(|check| check.to_string().contains("of the task"));
+    assert_eq!(on_hosts.len(), 5, "by each Mesos-DNS, and by the resolver of each agent: {proof}");
+    assert!(!in_tasks.is_empty(), "{proof}");
     assert!(tasks(lab).is_empty());
 
     the_stars(lab);

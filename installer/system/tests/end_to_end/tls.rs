@@ -13,13 +13,14 @@ fn shown(lab: &Lab, host: &str, port: u16) -> String {
 
 #[test]
 fn a_cluster_speaks_tls_and_renews_its_certificates() {
-    // It begins without TLS, to switch it on. `rights` has the defaults, and replaces certificates under tasks.
-    let mut lab = Lab::up("tls", 1, 1);
+    // It begins without TLS, to switch it on. `rights` replaces certificates under tasks.
+    let mut lab = Lab::up("tls", 1, 1).without_docker();
+    lab.set("tls", "mode", "off");
     lab.on("agent-1", "echo '10.9.8.7 printer' >>/etc/hosts");
     // TLS is enabled in a running cluster, which keeps its data.
     assert_eq!(lab.apply().exit(0).totals(), [2, 0, 0, 0, 0]);
     lab.on("master-1", "curl -sSf -X PUT http://127.0.0.1:2379/v2/keys/kept -d value=before");
-    lab.set("tls", "mode", "generate");
+    lab.unset("tls", "mode");
     lab.set("vars", "mesos_tls", true);
     lab.set("tls", "validity", "2h");
     lab.set("tls", "authorities", vec!["ca", "ca_2"]);
@@ -122,8 +123,6 @@ fn hosts_that_the_inventory_lacks_are_named(lab: &mut Lab) {
         "master-1",
         &[&format!(": gone ({gone})"), "roles = []"],
     );
-    // This lab has no firewall, which would be a second warning.
-    lab.set("access", "firewall", "external");
     for command in ["status", "verify"] {
         lab.run(command, &["--strict"]).exit(1).assert_check("left-hosts", "master-1", &[": gone ("]);
         lab.run(command, &["--strict", "--except", "left-hosts"]).exit(0);

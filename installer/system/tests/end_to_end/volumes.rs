@@ -16,22 +16,16 @@ const DIRECTORY: &str = "readlink /proc/$(pgrep -nxf 'sleep 360002')/cwd/data";
 /// Where `apps recover` keeps the newer data.
 const RECOVERED: &str = "/var/lib/mesos/volumes/recovered";
 
-impl Lab {
-    /// Gives the running Marathon a role if it has none, which the masters take only at an election.
-    pub(crate) fn give_marathon_a_role(&mut self, role: &str) {
-        let options = self.inventory["vars"].get("marathon_options").and_then(toml::Value::as_table);
-        let mut options = options.cloned().unwrap_or_default();
-        if options.insert("mesos_role".to_owned(), role.into()).is_some() {
-            return;
-        }
-        self.set("vars", "marathon_options", options);
-        self.apply().exit(0).assert_check(
-            "marathon-framework",
-            "master-1",
-            &["restarts the elected master last"],
-        );
-        self.run("verify", &[]).exit(0);
-    }
+/// The masters take the new role of a running Marathon only at an election. No application has a volume.
+pub(crate) fn marathon_loses_and_regains_its_role(lab: &mut Lab) {
+    lab.set("vars", "marathon_options", toml::toml! { mesos_role = "" });
+    lab.apply().exit(4).assert_check("live-changes", "master-1", &["Keep `mesos_role`"]);
+    lab.run("apply", &["--yes", "--skip-check", "live-changes"]).exit(0);
+    lab.run("plan", &["--detailed-exitcode"]).exit(0);
+
+    lab.unset("vars", "marathon_options");
+    lab.apply().exit(0).assert_check("marathon-framework", "master-1", &["restarts the elected master last"]);
+    lab.run("verify", &[]).exit(0);
 }
 
 fn store(instances: usize) -> Value {
@@ -42,8 +36,6 @@ fn store(instances: usize) -> Value {
 
 /// The cluster has two agents without tasks, and is left so.
 pub(crate) fn data_outlasts_a_reboot_or_its_loss_is_named(lab: &mut Lab) {
-    let vars = lab.inventory["vars"].clone();
-    lab.give_marathon_a_role("db");
     let plain = json!({"id": "/plain", "cmd": "exec sleep 360003", "cpus": 0.1, "mem": 32, "instances": 2,
         "constraints": [["hostname", "UNIQUE"]]});
     lab.launch_file(&json!([store(2), plain])).exit(0);
@@ -70,11 +62,6 @@ pub(crate) fn data_outlasts_a_reboot_or_its_loss_is_named(lab: &mut Lab) {
     the_host_of_a_database_is_retired(lab);
     lab.apps("remove", &["/store"]).exit(0);
     lab.await_tasks(0);
-    match vars.get("marathon_options") {
-        Some(options) => lab.set("vars", "marathon_options", options.clone()),
-        None => lab.unset("vars", "marathon_options"),
-    }
-    lab.apply().exit(0);
 }
 
 fn a_loss_needs_an_option_of_its_own(lab: &mut Lab) {
@@ -121,7 +108,7 @@ fn a_power_loss_keeps_the_agent_and_its_volume(lab: &Lab, born: &str) {
 }
 
 fn a_lost_task_keeps_its_volume(lab: &Lab, born: &str) {
-    // The agent returns with a new id, as after the 75 s for which a master waits.
+    // The agent returns with a new id, as after the six minutes for which a master waits.
     lab.on("agent-1", "systemctl stop mesos-slave && rm /var/lib/mesos/meta/slaves/latest");
     lab.lose_power(Some("agent-1"));
     let lost = eventually("only the task with a volume to stay listed as lost", LIMIT * 2, || {
@@ -131,31 +118,36 @@ fn a_lost_task_keeps_its_volume(lab: &Lab, born: &str) {
         let lost: Vec<_> = lost.cloned().collect();
         so(lost.len() == 1 && lost[0]["appId"] == "/store", said).map(|()| lost[0].clone())
     });
-    lab.await_tasks(4);
-    assert_ne!(lab.on("agent-1", BORN), born, "Marathon replaces it");
+    lab.eventually_on(
+        "agent-1",
+        "a denied start",
+        "journalctl -b | grep -q 'empty volume store#.* waits for its data'",
+    );
 
     let volume = lost["localVolumes"][0]["persistenceId"].as_str().unwrap();
-    let role = lab.inventory["vars"]["marathon_options"]["mesos_role"].as_str().unwrap();
-    let directory = format!("/var/lib/mesos/volumes/roles/{role}/{volume}");
-    lab.run("verify", &[]).exit(0).assert_check("volumes-in-use", "agent-1", &[&directory]);
-    lab.run("status", &[]).exit(0).assert_check("volumes-in-use", "agent-1", &[&directory]);
+    let directory = format!("/var/lib/mesos/volumes/roles/marathon/{volume}");
+    lab.run("status", &[]).exit(1).assert_check("volumes-in-use", "agent-1", &["/store waits", &directory]);
     assert_eq!(lab.on("agent-1", &format!("cat '{directory}/born'")), born);
     let refused = lab.run("reboot", &["--dry-run", "--limit", "agent-2"]).exit(4);
     refused.assert_check("drain", "agent-2", &["was lost with its agent"]);
 
     a_lost_task_blocks_changes(lab, lost["id"].as_str().unwrap());
-    assert_eq!(app_line(&lab.apps("list", &["/store"]).exit(0))["condition"], "replaced");
-    let (newer, replica) = (lab.on("agent-1", BORN), lab.on("agent-2", "pgrep -nxf 'sleep 360002'"));
+    assert_eq!(app_line(&lab.apps("list", &["/store"]).exit(0))["condition"], "stuck");
+    let replica = lab.on("agent-2", "pgrep -nxf 'sleep 360002'");
     lab.apps("recover", &["/store"]).exit(2);
     let planned = lab.apps("recover", &["/store", "--dry-run"]).exit(0);
     assert!(app_line(&planned)["changes"].to_string().contains(&directory), "{planned}");
-    assert_eq!(lab.on("agent-1", BORN), newer, "nothing is changed without consent");
+    assert_eq!(lab.on("agent-1", &format!("find {RECOVERED} 2>/dev/null; pgrep -xf 'sleep 360002'; :")), "");
 
     Procedure::on_page("docs/volumes.md", "a-lost-volume").finish(lab);
     lab.await_tasks(4);
     assert_eq!(lab.on("agent-1", BORN), born);
     assert_eq!(lab.on("agent-1", &format!("cat '{directory}/born'")), born, "the old directory stays");
-    assert_eq!(lab.on("agent-1", &format!("cat {RECOVERED}/*/'{volume}'/newer/born")), newer);
+    assert_eq!(
+        lab.on("agent-1", &format!("ls -A {RECOVERED}/*/'{volume}'/newer")),
+        "",
+        "no task has written"
+    );
     assert_eq!(lab.on("agent-2", "pgrep -nxf 'sleep 360002'"), replica, "the other replica keeps running");
     assert_eq!(app_line(&lab.apps("recover", &["/store"]).exit(0))["outcome"], "unchanged");
     lab.run("reboot", &["--dry-run", "--limit", "agent-2"]).exit(0);

@@ -90,6 +90,12 @@ impl Lab {
         })
     }
 
+    /// The response of the Marathon on `master-1`.
+    #[track_caller]
+    pub(crate) fn marathon(&self, path: &str) -> Value {
+        serde_json::from_str(&self.on("master-1", &ask_marathon(path))).unwrap()
+    }
+
     /// The tasks that Marathon lists as running; none while it has no leader.
     pub(crate) fn marathons_tasks(&self) -> Vec<Value> {
         let (_, said) = self.try_on("master-1", &ask_marathon("/v2/tasks"));

@@ -105,7 +105,7 @@ fn a_release_reports_all_obstacles_before_it_builds() {
     let checkout = Checkout::new();
     checkout.write_script("scripts/build-portable", "touch built");
     checkout.ok(&format!(
-        "sed -i 's/^## {VERSION}$/&-1/' CHANGELOG.md && git add -A && git commit -qm all && git tag v0.0.1
+        "sed -i 's/^## {VERSION}/&-1/' CHANGELOG.md && git add -A && git commit -qm all && git tag v0.0.1
          touch untracked && mkdir specs/__pycache__ && touch specs/__pycache__/ignored"
     ));
     let (status, output) = checkout.run("scripts/release --url example.org --out scripts");

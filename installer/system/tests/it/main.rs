@@ -8,7 +8,6 @@
 )]
 
 mod build;
-mod defaults;
 mod delivery;
 mod lab;
 mod quickstart;

@@ -3,11 +3,11 @@
 //! Placeholders cannot run, so the script gets a tool that plans in place of `apply`, and skips `verify`.
 //! The test of the guides runs those two on the same inventory.
 
+use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::Command;
 
 use camino::{Utf8Path, Utf8PathBuf};
-use system::defaults::differences_from_init;
 use system::subnet::Subnet;
 use system::upstream::Upstream;
 
@@ -106,7 +106,7 @@ impl Drop for Checkout {
 }
 
 #[test]
-fn from_nothing_it_locks_builds_and_boots_a_cluster_with_the_defaults_of_init() {
+fn from_nothing_it_locks_builds_and_boots_a_cluster_with_the_defaults() {
     // The cluster has no load balancer.
     let checkout = Checkout::new(&["marathon-lb-image", "marathon-lb115-image"]);
     let (succeeded, said) = checkout.quickstart(&[]);
@@ -121,10 +121,16 @@ fn from_nothing_it_locks_builds_and_boots_a_cluster_with_the_defaults_of_init() 
     assert!(checkout.read(".lab/secrets.toml").contains("marathon_secret"));
 
     let mut lab: toml::Table = checkout.read(".lab/inventory.toml").parse().unwrap();
-    assert_eq!(differences_from_init(&lab), [format!("access.from = [{:?}]", checkout.subnet.address(1))]);
+    assert_eq!(
+        Vec::from_iter(lab.keys().collect::<BTreeSet<_>>()),
+        ["access", "cluster", "hosts", "packages", "ssh"]
+    );
+    let this_machine = checkout.subnet.address(1);
+    assert_eq!(lab["access"], toml::toml! { from = [this_machine] }.into());
 
-    // An existing lab continues with its own inventory, here one as plain `lab up` writes it.
-    lab.retain(|table, _| !["access", "rollout", "tls", "vars"].contains(&table));
+    // An existing lab continues with its own inventory, here one without secrets.
+    lab["access"] = toml::toml! { secrets = false }.into();
+    fs_err::remove_file(checkout.path(".lab/secrets.toml")).unwrap();
     lab["cluster"]["containerizers"] = vec!["mesos"].into();
     fs_err::write(checkout.path(".lab/inventory.toml"), lab.to_string()).unwrap();
     let (succeeded, said) = checkout.quickstart(&["--offline"]);

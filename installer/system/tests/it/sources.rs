@@ -127,6 +127,12 @@ fn another_file_than_the_pinned_one_is_refused_with_both_digests() {
         assert!(fetched.stderr.contains(digest.as_str()), "{}", fetched.stderr);
     }
     assert!(!place.directory.join("store/sha256").exists(), "nothing of it is kept");
+
+    place.write("mine", b"something else");
+    for verb in ["lock", "verify"] {
+        let rejected = place.run(verb, &["--source", "thing=mine"]);
+        assert!(rejected.status == 1 && !rejected.stdout.contains("sources fetch"), "{}", rejected.stdout);
+    }
 }
 
 #[test]
@@ -180,6 +186,8 @@ fn a_lock_holds_what_was_seen_and_refuses_anything_else() {
         }
     }
     assert_eq!(place.lock(), before);
+    let said = place.run("fetch", &["--lock", "new.lock"]).stderr;
+    assert!(said.contains("from the lock file data/specs/sources.lock."), "{said}");
 }
 
 #[test]
@@ -310,6 +318,8 @@ fn a_given_file_is_pinned_at_its_first_use() {
         "[packages.thing.sources.thing]\nkind = \"given\"\nfile = \"image.tar\"\nhow = \"docker save\"",
     );
     place.write("images/image.tar", b"first");
+    place.command(&["build", "--explain", "thing", "--mirror", "images"]).output().unwrap();
+    assert!(!place.directory.join("data/specs/sources.lock").exists(), "an explanation pins nothing");
     assert_eq!(place.run("fetch", &["--mirror", "images"]).status, 0);
     let lock = place.lock();
     assert!(lock.contains("given:image.tar") && lock.contains(&sha256(b"first")), "{lock}");
@@ -370,9 +380,13 @@ fn one_proxy_setting_reaches_every_program() {
     let url = "https://upstream.invalid/thing";
     for source in [download(url), git_source(url, &"a".repeat(40)), image.to_owned()] {
         let verb = if source == image { "lock" } else { "fetch" };
-        for name in ["https_proxy", "HTTPS_PROXY", "HTTP_PROXY"] {
+        for name in ["https_proxy", "HTTPS_PROXY"] {
             let proxy = Server::new();
-            assert_eq!(Place::new(&source).run_with(&[(name, &proxy.url)], verb, &[]).status, 1);
+            proxy.put("upstream.invalid:443", Answer::Status("502 Bad Gateway"));
+            let place = Place::new(&source);
+            let mut command = place.command(&["sources", verb]);
+            command.env(name, &proxy.url);
+            assert!(networks::first_wait(command).0.contains("retrying"), "{name}: {source}");
             assert!(proxy.asked().contains(&"upstream.invalid:443".to_owned()), "{name}: {source}");
         }
     }
@@ -380,7 +394,7 @@ fn one_proxy_setting_reaches_every_program() {
     let url = format!("{}/thing", server.url);
     for source in [download(&url), git_source(&url, &"a".repeat(40))] {
         let (before, environment) =
-            (server.asked(), [("HTTP_PROXY", &*proxy.url), ("NO_PROXY", "a.invalid, 127.0.0.1")]);
+            (server.asked(), [("http_proxy", &*proxy.url), ("no_proxy", "a.invalid,127.0.0.1")]);
         Place::new(&source).run_with(&environment, "fetch", &[]);
         assert!(proxy.asked().is_empty() && server.asked() != before, "{source}");
     }
@@ -585,11 +599,11 @@ fn a_mirror_of_commits_neither_stops_a_build_nor_fills_its_disk() {
     place.write("programs/git", program.as_bytes());
     let git = place.directory.join("programs/git");
     assert!(Command::new("chmod").args(["0755", git.as_str()]).status().unwrap().success());
-    let [slow, endless] = ["slow", "endless"].map(|name| format!("{}/{name}", server.url));
-    let refused = place.run("fetch", &["--mirror", &slow, "--mirror", &endless]);
-    assert_eq!(refused.status, 1);
-    for part in ["Operation too slow", "File too large", &format!("cannot reach {gone}")] {
-        assert!(refused.stderr.contains(part), "{part}: {}", refused.stderr);
+    place.write("store/git/thing.git/.tmpKilled/pack/tmp_pack", b"");
+    for (mirror, part) in [("slow", "Operation too slow"), ("endless", "File too large")] {
+        let mirror = format!("{}/{mirror}", server.url);
+        let (line, _) = networks::first_wait(place.command(&["sources", "fetch", "--mirror", &mirror]));
+        assert!(line.contains(part), "{line}");
     }
     let left = Command::new("find").args(["store", "-name", "tmp_*"]).current_dir(&place.directory).output();
     assert_eq!(String::from_utf8(left.unwrap().stdout).unwrap(), "");

@@ -3,6 +3,7 @@
 //! Needs root and the packages of `scripts/debian-packages.txt`.
 
 mod before_boot;
+mod changes;
 mod defaults;
 mod inside;
 mod upload;
@@ -116,6 +117,8 @@ fn vagrant_up_ends_with_a_verified_cluster_and_destroy_leaves_nothing() {
 
     let dist = system::packages::packages();
     let settings = [
+        // In CI, the tool generates secrets only where the inventory has their location.
+        ("CI", "true"),
         ("no_proxy", "127.0.0.1"),
         ("CLUSTER_BOX_URL", url.as_str()),
         ("CLUSTER_BOX_CHECKSUM", checksum.as_str()),

@@ -29,7 +29,14 @@ pub(super) struct KeyFile {
 /// Returns why the key in `file` cannot be used to log in, and help text. Returns `None` if the key is usable, or if
 /// the file cannot be read.
 pub fn key_defect(file: &Utf8Path) -> Option<(String, String)> {
-    KeyFile::read(file).ok()?.defect(file)
+    match KeyFile::read(file) {
+        Ok(key) => key.defect(file),
+        Err(error) if error.kind() == ErrorKind::InvalidData => Some((
+            error.to_string(),
+            "use an OpenSSH or PEM key, and decrypt the file if it is encrypted".to_owned(),
+        )),
+        Err(_) => None,
+    }
 }
 
 impl KeyFile {
@@ -56,7 +63,7 @@ impl KeyFile {
                 None => return Err(error),
             },
         };
-        let text = SecretString::from(decode(&bytes));
+        let text = SecretString::from(decode(file, &bytes)?);
         let text = text.expose_secret();
         let is_open = text.contains("PRIVATE KEY-----") && mode & 0o077 != 0;
         let (locked, public, private) = inspect(text);
@@ -97,7 +104,7 @@ fn read(file: &Utf8Path) -> std::io::Result<(Vec<u8>, u32)> {
 
 /// The public key or certificate in a file.
 pub(super) fn read_public(file: &Utf8Path) -> Option<Vec<u8>> {
-    public_line(&decode(&local::read_limited(file).ok()?))
+    public_line(&decode(file, &local::read_limited(file).ok()?).ok()?)
 }
 
 /// Parses a key file. Returns three optional values: the reason why the key is usable only through an SSH agent, the

@@ -13,6 +13,7 @@ use super::endpoint::Endpoint;
 use super::keyring::{Identity, Keyring};
 use super::link::{Call, Interrupted, Link};
 use super::relay::Relay;
+use super::valve::Valve;
 use crate::{Command, TransportError};
 
 mod identities;
@@ -84,16 +85,53 @@ impl Attempts<'_> {
         if accepts("publickey") && self.keys()? {
             return Ok(());
         }
-        // The password is for the cluster's hosts; a jump host must not learn it.
-        if let Some(password) = self.credentials.password.clone().filter(|_| !endpoint.is_jump_host) {
+        if let Some(password) = self.own_password() {
             if accepts("password") && self.password(&password)? {
                 return Ok(());
             }
-            if accepts("keyboard-interactive") && self.interactive(&password)? {
+            if accepts("keyboard-interactive") && self.interactive(Some(password))? {
                 return Ok(());
             }
         }
         Err(LoginError::Failed(self.refused(&methods)))
+    }
+
+    /// The password is for the cluster's hosts; a jump host must not learn it.
+    fn own_password(&self) -> Option<SecretString> {
+        self.credentials.password.clone().filter(|_| !self.endpoint.is_jump_host)
+    }
+
+    /// Continues with one of `methods` after the server has accepted the key `label`.
+    fn second_step(&mut self, label: &str, methods: &[String]) -> Result<(), LoginError> {
+        let (end, password) = (self.endpoint, self.own_password());
+        let accepts = |method: &str| end.methods.contains(&method) && methods.iter().any(|it| it == method);
+        self.tried = vec![format!("{label}: accepted")];
+        if let Some(password) = password.as_ref().filter(|_| accepts("password"))
+            && self.password(password)?
+        {
+            return Ok(());
+        }
+        // PAM may exempt this user, and then asks nothing.
+        if accepts("keyboard-interactive") && self.interactive(password)? {
+            return Ok(());
+        }
+        let cause = format!(
+            "cannot log in to {} as user `{}`: the server requires a second step ({}); tried:\n  - {}",
+            end.place(),
+            end.user,
+            methods.join(" or "),
+            self.tried.join("\n  - ")
+        );
+        let help = match end.is_jump_host {
+            true => {
+                "log in to the jump host with `ssh` and `ControlMaster`, and use `ProxyCommand ssh -W %h:%p JUMP` \
+                 in the SSH configuration instead of a jump host"
+            }
+            false => {
+                "if the step is the login password, pass `-k`; otherwise exempt this user from it on the host"
+            }
+        };
+        Err(LoginError::Failed(TransportError::unreachable(Explanation::new(cause, help))))
     }
 
     /// Queries which authentication methods the server accepts. Returns `None` if the server lets the user in without
@@ -185,6 +223,9 @@ impl Attempts<'_> {
         }
         match answer {
             Ok(offer::Answer::Accepted) => Ok(true),
+            Ok(offer::Answer::Partial { label, methods }) => {
+                self.second_step(&label, &methods).map(|()| true)
+            }
             Ok(offer::Answer::Refused(reasons)) => {
                 self.tried.extend(reasons);
                 Ok(false)
@@ -203,13 +244,18 @@ impl Attempts<'_> {
         self.outcome(result, "password")
     }
 
-    fn interactive(&mut self, password: &SecretString) -> Result<bool, LoginError> {
+    fn interactive(&mut self, password: Option<SecretString>) -> Result<bool, LoginError> {
         let session = self.link.session();
-        let mut answers = Answers { password: password.clone(), unanswered: Vec::new() };
+        let mut answers = Answers { password, valve: Arc::clone(self.link.valve()), unanswered: Vec::new() };
         let result = self.link.wait(Call::Session, self.until, || {
             session.userauth_keyboard_interactive(&self.endpoint.user, &mut answers)
         });
         let what = match answers.unanswered.first() {
+            Some(prompt) if answers.password.is_none() => {
+                self.tried.push(format!("the prompt `{}`: not answered", prompt.trim().escape_debug()));
+                return Ok(false);
+            }
+            None if answers.password.is_none() => "keyboard-interactive".to_owned(),
             None => "password (keyboard-interactive)".to_owned(),
             Some(prompt) => format!("password (not sent for the prompt `{}`)", prompt.trim().escape_debug()),
         };
@@ -291,15 +337,21 @@ impl Attempts<'_> {
 
 /// Answers prompts for the login password. Other prompts, such as those for one-time passwords, get an empty answer.
 struct Answers {
-    password: SecretString,
+    password: Option<SecretString>,
+    valve: Arc<Valve>,
     unanswered: Vec<String>,
 }
 
 impl ssh2::KeyboardInteractivePrompt for Answers {
     fn prompt<'a>(&mut self, _: &str, _: &str, prompts: &[ssh2::Prompt<'a>]) -> Vec<String> {
         let mut answer = |prompt: &ssh2::Prompt<'a>| {
-            if !prompt.echo && is_for_password(&prompt.text) {
-                return self.password.expose_secret().to_owned();
+            match &self.password {
+                Some(password) if !prompt.echo && is_for_password(&prompt.text) => {
+                    return password.expose_secret().to_owned();
+                }
+                Some(_) => {}
+                // Hang up, because a wrong answer from each host and run would lock the account.
+                None => self.valve.close(),
             }
             self.unanswered.push(prompt.text.to_string());
             String::new()

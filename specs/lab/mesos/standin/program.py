@@ -67,8 +67,9 @@ class Identity:
     """A daemon's address and its name for other processes."""
 
     def __init__(self, flags, name, port):
-        self.ip = flags["ip"] or socket.gethostbyname(socket.gethostname())
-        self.address = (self.ip, int(flags["port"] or port))
+        bound = flags["ip"] or socket.gethostbyname(socket.gethostname())
+        self.address = (bound, int(flags["port"] or port))
+        self.ip = os.environ.get("LIBPROCESS_ADVERTISE_IP", bound)
         self.hostname = flags["hostname"] or (socket.getnameinfo(self.address, 0)[0] if flags["hostname_lookup"] in ("true", "1") else self.ip)
         # The address format of Mesos' processes.
         self.pid = f"{name}@{self.ip}:{self.address[1]}"

@@ -225,19 +225,13 @@ class Tasks(dict):
         for folder in (record["sandbox"], f"{task.folder}/tasks/{name}"):
             os.makedirs(folder)
         write_json(f"{task.folder}/tasks/{name}/task.info", app)
-        for volume in app.get("localVolumes", []):
-            source, target = self.volume(app["role"], volume["persistenceId"]), f"{record['sandbox']}/{volume['containerPath']}"
-            if record["docker"]:
-                os.mkdir(target)
-                run("mount", "--bind", source, target)
-            else:
-                os.symlink(source, target)
+        sources = [self.volume(app["role"], volume["persistenceId"]) for volume in app.get("localVolumes", [])]
         task.note()
         task.launching = True
         with self.lock:
             self[name] = task
         logging.info("Launching task %s in container %s", name, number)
-        threading.Thread(target=self.begin, args=(task,), daemon=True, name=name).start()
+        threading.Thread(target=self.begin, args=(task, sources), daemon=True, name=name).start()
         return None
 
     def sandboxes(self) -> set:
@@ -262,10 +256,23 @@ class Tasks(dict):
         os.makedirs(f"{self.flags['work_dir']}/meta/resources", exist_ok=True)
         write_json(f"{self.flags['work_dir']}/meta/resources/resources.info", volumes)
 
-    def begin(self, task):
-        """Starts the unit of a task."""
+    def attach(self, task: Task, source: str, path: str) -> None:
+        """Gives a persistent volume to the task's user, and puts it into the sandbox."""
+        user, target = pwd.getpwnam(task.app.get("user") or "root"), f"{task.record['sandbox']}/{path}"
+        if subprocess.call(["chown", "-R", f"{user.pw_uid}:{user.pw_gid}", source]) != 0:
+            raise Failure(f"Failed to change the ownership of the persistent volume at '{source}'")
+        if task.record["docker"]:
+            os.mkdir(target)
+            run("mount", "--bind", source, target)
+        else:
+            os.symlink(source, target)
+
+    def begin(self, task, sources):
+        """Starts the unit of a task, whose volumes are in the folders `sources`."""
         own = task.record["own_network"]
         try:
+            for source, volume in zip(sources, task.app.get("localVolumes", [])):
+                self.attach(task, source, volume["containerPath"])
             if own:
                 task.note(addresses=self.network.allocate(*task.network))
             os.makedirs(f"{task.folder}/pids")

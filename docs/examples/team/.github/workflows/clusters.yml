@@ -95,6 +95,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - run: |
+          mkdir -p -m 700 ~/.gnupg  # otherwise both gpg processes create it, and one fails
           ci/access calico-mesos-install backup "$CLUSTER/inventory.toml" --out - |
             gpg --batch --encrypt --recipient-file backup-key.asc >"$CLUSTER.backup.gpg"
       - uses: actions/upload-artifact@v7

@@ -108,6 +108,40 @@ fn a_rollback_returns_to_the_version_that_served_wherever_it_is_stopped() {
 }
 
 #[test]
+fn a_rollback_survives_any_unanswered_request() {
+    for minimum in [1.0, 0.5] {
+        let (good, bad) = (app("good", 2, minimum), app("bad", 2, minimum));
+        for step in 0.. {
+            let mut model = Model::running(&good);
+            model.fake.planned = Some((Fault::LostResponse, step));
+            assert_outcome(&model.launch(&bad, ROLLBACK), AppOutcome::RolledBack, "2 of 2");
+            assert_eq!((model.definition(), model.commands()), (&good, vec!["good"; 2]), "{step}");
+
+            // Marathon does not respond for a minute. Before the change, that fails the launch.
+            let mut silent = Model::running(&good);
+            silent.election_after = Some(step);
+            let outcome = silent.launch(&bad, ROLLBACK);
+            assert_eq!(*silent.definition(), good, "{step}: {outcome:?}");
+            if !model.fake.next_run() {
+                assert!(step > 20);
+                break;
+            }
+        }
+    }
+}
+
+#[test]
+fn a_rollback_that_fails_leaves_no_fewer_instances_than_before() {
+    for (instances, minimum) in [(2, 0.5), (1, 1.0)] {
+        let mut model = Model::running(&app("good", 2, minimum));
+        model.rejected = Some("good");
+        let outcome = model.launch(&app("bad", instances, minimum), ROLLBACK);
+        assert_outcome(&outcome, AppOutcome::Failed, "the failed definition is still current");
+        assert_eq!(model.definition()["instances"], 2);
+    }
+}
+
+#[test]
 fn a_rollback_keeps_the_instances_if_the_launch_does() {
     let mut model = after_a_bad_version(&app("bad", 3, 1.0));
     model.launch(&app("bad", 1, 1.0), LaunchOptions { rolls_back: true, keeps_instances: true, ..FORCE });
@@ -191,6 +225,8 @@ fn a_launch_outlasts_an_election_until_its_timeout() {
     for (command, seconds, kind, text) in [
         ("new", 15, AppOutcome::Running, "2 of 2"),
         ("bad", 15, AppOutcome::RolledBack, "timed out"),
+        ("bad", 100, AppOutcome::RolledBack, "its result is unknown"),
+        ("new", 100, AppOutcome::Unknown, "not rolled back: the new version may be working"),
         ("bad", 900, AppOutcome::Unknown, "not rolled back"),
     ] {
         let mut model = Model::running(&app("good", 2, 1.0));

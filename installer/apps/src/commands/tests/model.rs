@@ -42,10 +42,15 @@ pub(super) struct Model {
     config_changes: Vec<usize>,
     /// While it lasts, Marathon has no leader.
     pub(super) election: Range<Duration>,
+    /// The number of requests before an election of a minute.
+    pub(super) election_after: Option<usize>,
+    /// A command whose definitions Marathon rejects.
+    pub(super) rejected: Option<&'static str>,
     /// The keys that another operator changes by force, and when.
     pub(super) other_change: Option<(Duration, Value)>,
     pub(super) tasks: BTreeMap<String, Task>,
     pub(super) are_agents_off: bool,
+    pub(super) is_delay_reset: bool,
     /// Whether `agent-2` is off. Marathon then places every second task there, and its tasks neither start nor exit.
     pub(super) is_second_agent_off: bool,
     /// The message of the last task failure, and the master's completed tasks.
@@ -211,6 +216,7 @@ impl Model {
     fn is_invalid(&self, keys: &Value) -> bool {
         let changes = |key: &str| !keys[key].is_null() && keys[key] != self.definition()[key];
         keys["upgradeStrategy"]["minimumHealthCapacity"].as_f64() > Some(1.0)
+            || self.rejected.is_some_and(|command| keys["cmd"] == command)
             || self.has_volumes() && ["cpus", "mem", "disk"].into_iter().any(changes)
     }
 
@@ -278,6 +284,10 @@ impl Model {
 
     fn respond(&mut self, request: &HttpRequest) -> Answer {
         let (path, query) = request.path.split_once('?').unwrap_or((&request.path, ""));
+        if self.election_after == Some(0) {
+            self.election = self.fake.elapsed..self.fake.elapsed + Duration::from_secs(60);
+        }
+        self.election_after = self.election_after.and_then(|left| left.checked_sub(1));
         if self.election.contains(&self.fake.elapsed) {
             return status(503);
         }
@@ -288,6 +298,7 @@ impl Model {
         let ids: Vec<String> = serde_json::from_value(body["ids"].clone()).unwrap_or_default();
         let is_locked = self.deployment.is_some() && !query.contains("force=true");
         match (path, query) {
+            ("/v2/queue/shop/app/delay", "") => self.is_delay_reset = true,
             ("/v2/deployments/d", "force=true") => self.deployment = None,
             ("/v2/tasks/delete", "wipe=true") => self.tasks.retain(|id, _| !ids.contains(id)),
             ("/v2/tasks/delete", "") if is_locked => {}

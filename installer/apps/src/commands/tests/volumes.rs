@@ -100,14 +100,9 @@ fn the_owner_of_a_docker_volume_is_explained_at_its_creation_and_after_a_crash()
 }
 
 #[test]
-fn only_a_launch_that_creates_a_volume_points_to_the_guard() {
-    let mut model = Model::default();
-    let points = [database("db"), database("new"), replicas("new")].map(|app| {
-        model.fake.messages.clear();
-        model.launch(&app, PLAIN);
-        model.fake.messages.concat().contains("docs/volumes.md#wait-for-the-data")
-    });
-    assert_eq!(points, [true, false, true]);
+fn a_recovery_does_not_wait_for_the_launch_delay_of_denied_starts() {
+    let mut model = Model::after_a_loss();
+    assert!(model.recover().is_ok() && model.is_delay_reset);
 }
 
 #[test]
@@ -167,7 +162,8 @@ fn the_tasks_of_a_dead_agent_are_not_running_although_the_master_lists_them() {
     let mut model = Model::running(&database("db"));
     assert_eq!(model.condition(), "running: ");
     model.are_agents_off = true;
-    let outlook = "away for 6 min 0 s, Marathon replaces its tasks, and its volumes with empty ones";
+    let outlook =
+        "away for 6 min 0 s, Marathon replaces its tasks, and those with volumes wait for `apps recover`";
     assert!(model.condition().starts_with("stuck") && model.condition().ends_with(outlook));
 
     let view = model.view();

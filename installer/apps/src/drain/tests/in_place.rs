@@ -156,3 +156,23 @@ fn accepted_downtime_does_not_risk_a_volume() {
     let drain = Move { departure: Departure::Never, allowed_downtime, ..procedure("1 job.1", "1 job.1") };
     assert!(message(drain.run(&mut cluster, &Drains::default())).contains("persistent volume"));
 }
+
+#[test]
+fn an_application_that_may_stop_does_not_take_the_room_of_another() {
+    let predict = |free: f64, constraints: Value, allowed: &[&str]| {
+        let (mut web, mut job) = (app(1, &[task("web.1", "a")]), job(constraints, task("job.1", "a")));
+        (web["cpus"], job["cpus"]) = (json!(2), json!(2));
+        let agents = [agent("a", 4.0), agent("b", 8.0 - free)];
+        let mut cluster = Cluster { others: vec![job], ..Cluster::new(&agents, &[web]) };
+        let allowed_downtime = allowed.iter().copied().map(str::to_owned).collect();
+        let drain = Move { allowed_downtime, ..procedure("2 job.1 web.1", "2 job.1 web.1") };
+        let view = drain.view(&mut cluster).unwrap();
+        drain.dry_run(&mut cluster, &view).map(drop)
+    };
+    let Err(Stop::Because(why)) = predict(2.0, json!([]), &["/job"]) else { panic!() };
+    assert!(why.message.starts_with("this agent's tasks use 4 CPUs"), "{why}");
+    assert!(why.all_help().unwrap().contains("Or scale down /job, which Marathon would relaunch too"));
+    assert_eq!(predict(4.0, json!([]), &["/job"]), Ok(()));
+    assert_eq!(predict(2.0, json!([["hostname", "CLUSTER", "a"]]), &["/job"]), Ok(()), "it cannot move");
+    assert_eq!(predict(2.0, json!([]), &["/job", "/web"]), Ok(()), "nothing is protected");
+}

@@ -22,8 +22,7 @@ pub(super) fn print(declared: &Declared) {
     } else if matrix.parties.len() <= COLUMNS {
         println!("{}\n\n{LEGEND}", grid(&matrix));
     } else {
-        let open = matrix.cells().filter(|(.., reach)| !reach.is_empty());
-        open.for_each(|(from, to, reach)| println!("{from} → {to}: {reach}"));
+        matrix.open_cells().for_each(|(from, to, reach)| println!("{from} → {to}: {reach}"));
         println!("\nAll other pairs are denied. (elsewhere) is any unlisted host or address.");
     }
 }

@@ -43,15 +43,11 @@ fn normal(path: &Path) -> PathBuf {
     normal
 }
 
-/// The table of contents, and a file that only sends the readers of old messages on.
-const OUTSIDE: [&str; 2] = ["SUMMARY.md", "from-ansible.md"];
-
 #[test]
 fn the_book_has_every_document() {
     let has: BTreeSet<PathBuf> = testkit::page::book().into_iter().map(|page| page.path).collect();
     let there = testkit::page::pages().into_iter().map(|page| page.path);
-    let there =
-        there.filter(|path| path.starts_with("docs") && !OUTSIDE.iter().any(|name| path.ends_with(name)));
+    let there = there.filter(|path| path.starts_with("docs") && !path.ends_with("SUMMARY.md"));
     let missing: Vec<PathBuf> = there.filter(|path| !has.contains(path)).collect();
     assert!(missing.is_empty(), "write them into docs/SUMMARY.md: {missing:?}");
 }

@@ -29,15 +29,17 @@ fn every_page_is_listed_and_printed_as_it_is() {
 }
 
 #[test]
-fn each_section_of_the_changelog_begins_with_what_an_update_requires() {
+fn each_release_in_the_changelog_has_its_update_steps_and_short_news() {
     let changelog = docs(&["changelog"]).unwrap();
     assert_eq!(docs(&["CHANGELOG.md"]).unwrap(), changelog);
     assert!(changelog.contains("](upgrades.md#"), "its links lead to the pages beside it");
-    assert!(changelog.contains(concat!("\n## ", env!("CARGO_PKG_VERSION"), "\n")));
+    assert!(changelog.contains(concat!("\n## ", env!("CARGO_PKG_VERSION"), " - ")));
     let mut sections = Vec::from_iter(changelog.split("\n## ").skip(1));
     assert!(sections.pop().unwrap().contains("The first release"));
     for section in sections {
         assert_eq!(section.lines().nth(2), Some("### To update"), "{section}");
+        let (_, news) = section.split_once("### New\n").unwrap();
+        assert!(news.trim().lines().count() <= 10, "{news}");
     }
 }
 

@@ -40,7 +40,7 @@ fn inventories_roles_and_templates_may_be_saved_in_any_ordinary_way() {
     assert!(clean == rendered(|text| format!("\u{feff}{}", text.replace('\n', "\r\n")).into()));
     assert!(
         clean
-            == rendered(|text| text.replace('\n', "\r").encode_utf16().flat_map(u16::to_be_bytes).collect())
+            == rendered(|text| format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_be_bytes).collect())
     );
 }
 
@@ -85,7 +85,7 @@ fn what_is_beyond_the_limits_is_refused_with_them() {
         ),
         (
             "Jan 01 10:00:00 gate sshd[17]: session opened for user root by (uid=0)\n".repeat(15_000),
-            "text in an unknown format",
+            "an inventory is a TOML file",
         ),
     ] {
         let said = refusal(&text);

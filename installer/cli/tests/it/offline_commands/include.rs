@@ -98,6 +98,12 @@ fn tables_are_merged_hosts_are_added_and_paths_start_at_their_file() {
     let said = explain(repository(&[(INVENTORY, &without)]).path());
     assert!(said.contains(r#"= {"gc_delay":"2days"}"#), "{said}");
 
+    let common = format!("{COMMON}[vars.marathon_options]\nmesos_role = 'db'\n");
+    let without = PRODUCTION.replace("[vars.", "[vars.marathon_options]\nmesos_role = ''\n[vars.");
+    let both = repository(&[("common.toml", &common), (INVENTORY, &without)]);
+    let said = stdout(&run(both.path(), &["explain", INVENTORY, "--host", "m", "--var", "marathon_options"]));
+    assert!(said.contains(r#"= {"mesos_user":"nobody"}"#), "the default is removed too: {said}");
+
     let question = ["policy", INVENTORY, "--from", "web", "--to", "db", "--port", "5432"];
     let answer = run(directory.path(), &question);
     assert!(stdout(&answer).contains("(common.toml:17)"), "{answer:?}");
@@ -165,8 +171,8 @@ fn what_cannot_be_included_is_one_clear_error() {
         ("common.toml", "include = ['*.toml']", "patterns are not expanded"),
         ("common.toml", "include = ['production']", "cannot read production"),
         ("common.toml", "include = 'other.toml'", "expected a list of files"),
-        ("common.toml", "---\ncluster:\n  release: lab", "YAML, but an included file must be TOML or JSON"),
-        ("common.toml", "$ANSIBLE_VAULT;1.1;AES256\n6162", "encrypted with ansible-vault"),
+        ("common.toml", "---\ncluster:\n  release: lab", "an inventory is a TOML file"),
+        ("common.toml", "$ANSIBLE_VAULT;1.1;AES256\n6162", "common.toml:1:"),
         ("common.toml", &large, "exceeds the size limit of 4 MiB"),
         (json, "", "hosts.json:1:1: invalid JSON: the file is empty"),
         (json, "{}", "contains no inventory keys"),

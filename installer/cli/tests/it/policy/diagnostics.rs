@@ -103,7 +103,6 @@ fn rules_that_mislead_are_warned_of() {
             "allow from tag ng_wbe",
             "allow from hosts @marathon-lb",
             "allow udp from hosts a1",
-            "allow from cidr fd00::/8",
         ]
         netgroups.web.outbound = ["deny to cidr 10.0.0.0/24", "allow"]
         netgroups.mute.outbound = []
@@ -124,4 +123,20 @@ fn sound_rules_get_no_warning() {
         vars.calico_profiles = ["old"]"#,
     );
     assert_eq!(warnings(&policy).to_string(), "");
+}
+
+#[test]
+fn an_ipv6_network_is_an_error_but_a_stored_one_still_opens() {
+    for rule in ["allow from cidr fd00::/8", "deny tcp to cidr ::1 ports 80"] {
+        let errors = diagnostics(&inventory(&format!("netgroups.web.inbound = ['{rule}']")));
+        assert!(errors.contains("would match every IPv4 address"), "{errors}");
+        assert!(rule.parse::<Rule>().is_ok());
+    }
+    let rules = r#"{"inbound_rules": [{"action": "allow", "src_net": "fd00::/8"}], "outbound_rules": []}"#;
+    let profiles = serde_json::json!({"ng_web": {"rules": rules, "tags": r#"["ng_web"]"#}});
+    let answer = serde_json::json!({"policy": {"profiles": profiles, "networks": {}, "unusable": {}}});
+    assert_eq!(
+        policy::import(&policy::Stored::parse(&answer.to_string()).unwrap(), &policy::Kind::ALL.into()),
+        "# Left out: the netgroup web, whose rule with `cidr fd00::/8` matches every IPv4 address\n"
+    );
 }

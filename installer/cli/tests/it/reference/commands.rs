@@ -118,7 +118,7 @@ pub(crate) fn checks(data: &Data) -> String {
         "Checks",
         "Commands run these checks before any change, on all hosts at once; `plan` and `validate --hosts` run those of `apply`.\n\
          `restore` omits the checks with which a restored role protects its running members. `--skip-check NAME`\n\
-         skips a check. Your own roles can define more checks ([Writing a role](../writing-a-role.md)). The level of a check\n\
+         skips a check. The level of a check\n\
          determines what happens if it fails:\n\n\
          - *excludes*: the host is not changed. The run continues with the others, as if the host were unreachable, and\n\
            exits with status 1: problems that one host reports about itself must not prevent changes to the others.\n\

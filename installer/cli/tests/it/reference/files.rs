@@ -179,7 +179,10 @@ fn variables(roles: &Catalogue) -> Json {
 const MOST_IN_A_CELL: usize = 12;
 
 fn section(table: &str, keys: &Json, page: &mut String) {
-    let title = if table.is_empty() { "The file".to_owned() } else { format!("`{table}`") };
+    let mut title = if table.is_empty() { "The file".to_owned() } else { format!("`{table}`") };
+    if let Some(kind) = keys["properties"]["kind"]["const"].as_str() {
+        write!(title, " of kind `{kind}`").unwrap();
+    }
     write!(page, "\n## {title}\n\n{}\n\n", keys["description"].as_str().unwrap_or_default()).unwrap();
     if keys["properties"].as_object().is_none_or(serde_json::Map::is_empty) {
         return;

@@ -1,5 +1,5 @@
-//! What scripts, inventories, roles and templates can rely on. `outside.txt` has a line for each such thing of every
-//! release, and only grows.
+//! The public names: what scripts, inventories, roles and templates can rely on. `outside.txt` lists those of the last
+//! release's manual, and is reset at each release.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -11,14 +11,33 @@ use data::Data;
 use data::template::Shape;
 use serde_json::Value as Json;
 
-use super::{REGENERATE, commands};
+use super::commands;
 
 type Lines = BTreeSet<String>;
 
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/reference/outside.txt");
 
+/// The parts of the template context that only the built-in roles need.
+const INTERNAL: &[&str] = &[
+    "issued",
+    "item",
+    "numbers",
+    "agent_name",
+    "agent_ports",
+    "calico_hosts",
+    "change",
+    "leaving",
+    "moved",
+    "new",
+    "old",
+    "registry_logins",
+    "revoked",
+    "revoked_hosts",
+    "rights",
+];
+
 #[test]
-fn nothing_is_removed() {
+fn the_names_of_the_last_release_still_exist() {
     let program = Path::new(env!("CARGO_BIN_EXE_calico-mesos-install"));
     let tree = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."));
     let data = Data::built_in();
@@ -26,28 +45,17 @@ fn nothing_is_removed() {
     let roles = Catalogue::load(&data).unwrap();
     roles.iter().for_each(|role| names(&Templates::shape(role, &roles), "", &mut now));
 
-    let mut lines: Lines = fs_err::read_to_string(FILE).unwrap().lines().map(str::to_owned).collect();
-    let is_kept = |line: &&String| {
-        now.contains(line.rsplit_once(" -> ").map_or(line.as_str(), |(_, successor)| successor))
-    };
-    let removed: Vec<&str> = lines.iter().filter(|line| !is_kept(line)).map(String::as_str).collect();
+    if std::env::var_os("RESET_PUBLIC_NAMES").is_some() {
+        fs_err::write(FILE, String::from_iter(now.iter().flat_map(|line| [line.as_str(), "\n"]))).unwrap();
+    }
+    let released = fs_err::read_to_string(FILE).unwrap();
+    let removed: Vec<&str> = released.lines().filter(|line| !now.contains(*line)).collect();
     assert!(
         removed.is_empty(),
-        "users rely on these, and they are gone or changed:\n\n{}\n\nKeep them, as aliases if need be. Where that cannot be, write \
-         `LINE -> SUCCESSOR` in {FILE}, and tell users in CHANGELOG.md.",
+        "the last release had these, and they are gone or changed:\n\n{}\n\nIf users gain from that, delete the lines from \
+         {FILE}, and add an upgrade step to CHANGELOG.md.",
         removed.join("\n")
     );
-    let added: Vec<String> = now.difference(&lines).cloned().collect();
-    if std::env::var_os("UPDATE").is_some_and(|set| !set.is_empty()) {
-        lines.extend(added);
-        fs_err::write(FILE, lines.into_iter().map(|line| line + "\n").collect::<String>()).unwrap();
-    } else {
-        assert!(
-            added.is_empty(),
-            "nothing was removed, and these are new:\n\n{}\n\nAdd them with\n\n    {REGENERATE}",
-            added.join("\n")
-        );
-    }
 }
 
 /// The outside of a program with its source tree and two of its reference pages.
@@ -170,8 +178,9 @@ fn variables(role: &toml::Table, lines: &mut Lines) {
 /// The names in the context of templates, besides variables.
 fn names(shape: &Shape, path: &str, lines: &mut Lines) {
     match shape {
+        Shape::Record(_) if path == ".vars" || path == ".secrets" => {}
         Shape::Record(keys) => {
-            for (key, inner) in keys.iter().filter(|_| path != ".vars" && path != ".secrets") {
+            for (key, inner) in keys.iter().filter(|(key, _)| !INTERNAL.contains(&key.as_str())) {
                 let path = format!("{path}.{key}");
                 lines.insert(format!("template {}", &path[1..]));
                 names(inner, &path, lines);

@@ -127,7 +127,9 @@ fn records_of_all_formats_open_whole() {
     let lab = lab("", "");
     let moved = self::lab("225.101", "196.101");
     // A rollback takes the firewall's addresses from the current inventory.
-    let with_firewall = cluster_and_master(&text("0.6.0", "inventories/policy.toml"));
+    let with_firewall = cluster_and_master(
+        &text("0.6.0", "inventories/policy.toml").replace("[vars]", "[vars]\nstate_copy = false"),
+    );
     let labs = [&moved; 4].into_iter().chain(std::iter::repeat(&with_firewall));
     let five =
         RELEASES[2..].iter().zip(labs).map(|(release, lab)| (json(release, "record.json"), *release, lab));
@@ -139,7 +141,7 @@ fn records_of_all_formats_open_whole() {
         };
         assert_eq!(origin.version, version);
         assert_eq!(desired.files.len(), then["files"].as_object().unwrap().len());
-        for (path, file) in &desired.files {
+        for (path, file) in desired.files.iter().filter(|(path, _)| !path.as_str().ends_with("-addresses")) {
             for key in ["content", "owner", "group", "mode"] {
                 assert_eq!(json!(**file)[key], then["files"][path.as_str()][key], "{path}");
             }
@@ -173,6 +175,11 @@ fn earlier_records_are_validated_like_new_ones() {
     ] {
         assert!(matches!(forged(pointer, value), Err(RecordError::Damaged(_))), "{pointer}");
     }
+    let many = forged(
+        "/desired/system",
+        json!(vec![json("3458756", "record.json")["desired"]["system"][0].take(); 501]),
+    );
+    assert!(matches!(many, Err(RecordError::TooManySettings)), "{:?}", many.err());
     assert!(matches!(forged("/receipt/cluster", json!("other")), Err(RecordError::Foreign { .. })));
     assert!(matches!(forged("/desired/address", json!("10.0.0.1")), Err(RecordError::Moved { .. })));
     let script = json!([{"name": "x", "wanted": "1", "read": "a script of the host", "write": "a script of the host"}]);

@@ -1,4 +1,5 @@
-//! The repositories, locks and copied releases of 0.6.0 work without the packages that were added since.
+//! The repositories, locks and copied releases of 0.6.0 work without the packages that were added since, if the
+//! inventory keeps those off.
 
 use data::Data;
 use repository::PackageSet;
@@ -9,7 +10,8 @@ const BALANCER: &str = "\n[[hosts]]\nname = 'lb'\naddress = '172.24.197.110'\nro
 const ADDED: [&str; 2] = ["marathon-lb115-image", "task-address-hook"];
 
 fn earlier_inventory() -> String {
-    text("0.6.0", "inventories/init.toml") + BALANCER
+    let kept = "[vars]\nmarathon_lb_version = '1.3'\ntask_address_hook = false";
+    text("0.6.0", "inventories/init.toml").replace("[vars]", kept) + BALANCER
 }
 
 #[test]

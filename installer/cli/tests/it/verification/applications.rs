@@ -110,7 +110,8 @@ fn a_task_that_the_cluster_keeps_from_starting_fails() {
 #[test]
 fn a_definition_that_will_not_do_what_it_says_is_warned_of() {
     let inventory = MASTERS.replace(r#"["mesos"]"#, r#"["mesos", "docker"]"#);
-    let world = World::of(&format!("{inventory}\nnetgroups.api.outbound = [\"allow\"]"));
+    let off = "vars = { task_address_hook = false, marathon_options.mesos_role = '' }";
+    let world = World::of(&format!("{inventory}\nnetgroups.api.outbound = [\"allow\"]\n{off}"));
     let said = |keys: Value| {
         let mut app = json!({"id": "/orders", "cmd": "true"});
         app.as_object_mut().unwrap().extend(keys.as_object().unwrap().clone());
@@ -132,14 +133,15 @@ fn a_checked_docker_task_gets_no_warning_where_the_hook_is_loaded() {
     let app =
         json!({"id": "/a", "cmd": "true", "container": docker, "healthChecks": [{"protocol": "COMMAND"}]});
     let app = AppDefinition::try_from(app).unwrap();
-    let hook = "'task-address-hook'";
-    for (provided, second_agent, count) in [("", hook, 0), ("'mesos'", hook, 1), ("", "", 1)] {
+    for (provided, second_agent, count) in
+        [("", "", 0), ("'mesos'", "", 1), ("", "task_address_hook = false", 1)]
+    {
         let world = World::of(&format!(
             "cluster = {{ name = 'a', release = '0.28', containerizers = ['docker'] }}
             packages.provided = [{provided}]
             hosts = [
-                {{ name = 'a', address = '192.0.2.1', roles = ['master', 'agent', {hook}] }},
-                {{ name = 'b', address = '192.0.2.2', roles = ['agent', {second_agent}] }},
+                {{ name = 'a', address = '192.0.2.1', roles = ['master', 'agent'] }},
+                {{ name = 'b', address = '192.0.2.2', roles = ['agent'], vars = {{ {second_agent} }} }},
             ]"
         ));
         assert_eq!(warnings(&app, &world.cluster).len(), count, "{provided}, {second_agent}");

@@ -107,7 +107,7 @@ fn a_healthy_application_needs_a_server_that_has_passed_a_check() {
 
 #[test]
 fn an_unserved_application_has_its_likely_cause_and_fails_only_with_a_health_check_and_a_label() {
-    let new = "vars = { marathon_lb_version = '1.15', marathon_lb_image = 'lb:v1.15.0' }";
+    let old = "vars.marathon_lb_version = '1.3'";
     let down = &["own_1,DOWN,L4TOUT"][..];
     for (vars, mut app, servers, cause, waits) in [
         ("", healthy("open", &[]), &[][..], "has no port", 20),
@@ -118,8 +118,8 @@ fn an_unserved_application_has_its_likely_cause_and_fails_only_with_a_health_che
             "no rule in the inventory admits lb to port 80 of netgroup closed",
             20,
         ),
-        ("", healthy("open", &[80]), down, "another port", 315),
-        (new, healthy("open", &[80]), down, "another port", 30),
+        (old, healthy("open", &[80]), down, "another port", 315),
+        ("", healthy("open", &[80]), down, "another port", 30),
     ] {
         let found = judged(vars, &[&app], haproxy(servers));
         assert!(found.1.contains(cause) && (found.0, found.2) == (Level::Failed, waits), "{found:?}");

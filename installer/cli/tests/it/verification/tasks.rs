@@ -52,6 +52,8 @@ struct Fake {
     inactive: bool,
     /// The host that asks Mesos-DNS for names.
     configured: &'static str,
+    /// The host whose tasks cannot resolve names. With one, some lookups of missing names hang.
+    unresolving: &'static str,
     /// Whether Mesos-DNS knows the tasks.
     knows: bool,
     /// Whether Marathon does not remove anything.
@@ -92,6 +94,7 @@ impl Fake {
             broken: "",
             inactive: false,
             configured: "",
+            unresolving: "",
             knows: true,
             sticky: false,
             lingers: 0,
@@ -132,6 +135,7 @@ impl Fake {
         assert_eq!(from["constraints"][0][2], host.as_str(), "only its own host is let in");
         if path.ends_with(".example.") {
             let seconds = match from["id"].as_str().unwrap() {
+                _ if self.unresolving.is_empty() => 1.1,
                 "/verify-tasks/one-b" => return Answer::Nothing,
                 "/verify-tasks/two-b" => 5.0,
                 _ => 1.1,
@@ -140,8 +144,7 @@ impl Fake {
             return Answer::Bytes(format!("HTTP/1.0 200 OK\r\n\r\n{body}").into_bytes());
         }
         if let Some(name) = path.strip_prefix("/resolve?") {
-            assert_eq!(name, "one-a-verify-tasks.marathon.mesos");
-            let found = (host.as_str() == self.configured).then(|| self.address("/verify-tasks/one-a"));
+            let found = self.resolve(name).filter(|_| host.as_str() != self.unresolving);
             let body = json!({"addresses": Vec::from_iter(found)});
             return Answer::Bytes(format!("HTTP/1.0 200 OK\r\n\r\n{body}").into_bytes());
         }
@@ -153,6 +156,11 @@ impl Fake {
             })
             .collect();
         Answer::Bytes(format!("HTTP/1.0 200 OK\r\n\r\n{}", json!({"reaches": reached})).into_bytes())
+    }
+
+    fn resolve(&self, name: &str) -> Option<IpAddr> {
+        let task = name.strip_suffix("-verify-tasks.marathon.mesos").unwrap();
+        self.knows.then(|| self.address(&format!("/verify-tasks/{task}")))
     }
 
     fn dns(&self, query: &[u8]) -> Answer {
@@ -239,8 +247,7 @@ impl Hosts for Fake {
             }
             Question::Script(_) => Answer::Bytes(b"9.9.9.9\n".to_vec()),
             Question::Resolve(name) => {
-                assert_eq!(name, "one-a-verify-tasks.marathon.mesos");
-                let found = self.knows.then(|| self.address("/verify-tasks/one-a").to_string());
+                let found = self.resolve(name).map(|address| address.to_string());
                 found.map_or(Answer::Nothing, |found| Answer::Bytes(found.into_bytes()))
             }
             other => panic!("{other:?} is not asked"),
@@ -319,20 +326,14 @@ fn the_plan_has_a_pair_of_every_kind() {
 
 #[test]
 fn a_cluster_that_keeps_to_its_policy_passes_and_is_left_as_it_was() {
-    let (checks, fake) = outcome(Fake { configured: "a2", ..Fake::new() });
+    let (checks, fake) = outcome(Fake::new());
     assert_eq!(broken(&checks), Vec::<String>::new());
     let count = |name: &str, level: Level| {
         checks.iter().filter(|check| check.name == name && check.level == level).count()
     };
     assert_eq!((count("task-runs", Level::Passed), count("task-reach", Level::Passed)), (8, 56));
     assert_eq!(count("task-addresses", Level::Skipped), 2, "Marathon cannot ask for them");
-    let dns: Vec<String> = checks
-        .iter()
-        .filter(|check| check.name == "dns-task")
-        .map(|check| format!("{}: {}", check.host.as_ref().unwrap(), check.seen))
-        .collect();
-    let seen = "one-a-verify-tasks.marathon.mesos resolves to 192.168.0.3, according to";
-    assert_eq!(dns, [format!("m1: {seen} Mesos-DNS"), format!("a2: {seen} the host's resolver")]);
+    assert_eq!(count("dns-task", Level::Passed), 13, "Mesos-DNS on each host, each agent, and each task");
     let known = |name: &str| apps::tasks::CHECKS.iter().any(|check| check.name == name);
     assert!(checks.iter().all(|check| known(&check.name)));
     let edge = |from: &str, to: &str| {
@@ -375,9 +376,9 @@ fn each_stage_is_reported_before_the_next_one_begins() {
 
 #[test]
 fn the_last_line_counts_the_checks_and_names_those_that_failed() {
-    assert_eq!(count_checks(&outcome(Fake::new()).0), "66 checks passed, 0 failed, 2 skipped");
+    assert_eq!(count_checks(&outcome(Fake::new()).0), "80 checks passed, 0 failed, 2 skipped");
     let (checks, _) = outcome(Fake { broken: "one-b", ..Fake::new() });
-    assert_eq!(count_checks(&checks), "51 checks passed, 15 failed (task-reach, task-runs), 2 skipped");
+    assert_eq!(count_checks(&checks), "64 checks passed, 15 failed (task-reach, task-runs), 2 skipped");
 }
 
 #[test]
@@ -505,16 +506,18 @@ fn where_nothing_would_be_proved_everything_is_skipped_and_nothing_launched() {
 }
 
 #[test]
-fn with_the_role_task_dns_each_task_must_resolve_the_name() {
-    let inventory = r#"
-        cluster = { name = "t", release = "lab", containerizers = ["mesos"] }
-        hosts = [
-            { name = "m1", address = "10.0.0.1", roles = ["master"] },
-            { name = "a{1..2}", address = "10.0.0.{11..12}", roles = ["agent", "task-dns"] },
-        ]
-    "#;
-    let (cluster, _) = testkit::fixtures::resolve(inventory, &Data::built_in());
-    let checks = run(&setup(&cluster), &mut Fake { configured: "a1", ..Fake::new() });
+fn without_task_dns_only_a_host_that_uses_mesos_dns_must_resolve_the_name() {
+    let cluster = with_policy(2, "mesos", "vars.task_dns = false");
+    let checks = run(&setup(&cluster), &mut Fake { configured: "a2", ..Fake::new() });
+    let dns = checks.iter().filter(|check| check.name == "dns-task");
+    let dns = Vec::from_iter(dns.map(|check| format!("{}: {}", check.host.as_ref().unwrap(), check.seen)));
+    let seen = "one-a-verify-tasks.marathon.mesos resolves to 192.168.0.3, according to";
+    assert_eq!(dns, [format!("m1: {seen} Mesos-DNS"), format!("a2: {seen} the host's resolver")]);
+}
+
+#[test]
+fn each_task_must_resolve_the_name() {
+    let (checks, _) = outcome(Fake { unresolving: "a2", ..Fake::new() });
     let (missing, checks): (Vec<_>, Vec<_>) =
         checks.into_iter().partition(|check| check.name == "dns-missing");
     assert_eq!(Vec::from_iter(missing.iter().map(|check| check.level)), [Level::Passed, Level::Warned]);
@@ -532,7 +535,9 @@ fn with_the_role_task_dns_each_task_must_resolve_the_name() {
 
 #[test]
 fn a_name_that_mesos_dns_does_not_know_is_found_once_it_had_the_time() {
-    let (checks, fake) = outcome(Fake { knows: false, configured: "a1", ..Fake::new() });
+    let cluster = with_policy(2, "mesos", "vars = { task_dns = false, mesos_dns_refresh = '60s' }");
+    let mut fake = Fake { knows: false, configured: "a1", ..Fake::new() };
+    let checks = run(&setup(&cluster), &mut fake);
     let name = "one-a-verify-tasks.marathon.mesos";
     assert_eq!(
         broken(&checks),

@@ -1,7 +1,7 @@
 //! Rejects a hook that is missing from the Mesos agent's module list.
 //!
-//! The check reads the rendered files, because the two flags come from several templates, of which an operator may
-//! have older copies.
+//! The check reads the rendered files, because the two flags come from several templates, which an operator may
+//! have overridden.
 
 use serde_json::Value;
 

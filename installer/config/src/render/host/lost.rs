@@ -24,7 +24,7 @@ pub(super) fn add(
     let Some(roles) = cluster.former_roles.get(&host.name) else { return };
     let roles = roles.iter().map(|role| Spanned::new(role.clone(), host.place.clone())).collect();
     let former = ClusterHost { roles, ..host.clone() };
-    let of_host = context_of_host(cluster, templates, &former);
+    let of_host = context_of_host(cluster, &former);
     let mut work = Work {
         cluster,
         context: of_cluster.iter().chain(&of_host).collect(),

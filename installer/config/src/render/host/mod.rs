@@ -18,7 +18,7 @@ use self::kind::{Kinds, Own};
 use self::texts::{Texts, Use, Values};
 use super::context::{Item, OwnContext, TlsContext, visible_secrets};
 use super::templates::{Reads, RoleTemplate};
-use super::{Templates, firewall, former_names, mirrors, mounts, system};
+use super::{Templates, firewall, mirrors, mounts, system};
 use crate::desired::{
     DesiredHost, DesiredPackage, FlagDirectory, HostFact, ManagedBlock, ManagedFile, ManagedUnit, Text,
 };
@@ -47,10 +47,7 @@ const MIN_SEARCHED_SECRET_LEN: usize = 16;
 /// # Errors
 /// All rendering errors on all hosts.
 pub fn render(cluster: &Cluster, templates: &Templates) -> Result<Vec<DesiredHost>, Diagnostics> {
-    let of_cluster = match templates.has_former_names {
-        true => Shared::new("cluster", &former_names::cluster(cluster)),
-        false => Shared::new("cluster", &ClusterContext::new(cluster)),
-    };
+    let of_cluster = Shared::new("cluster", &ClusterContext::new(cluster));
     let logins = Shared::new("registry_logins", &Vec::from_iter(cluster.registry_logins()));
     let context = [of_cluster, logins, Shared::new("ensembles", &cluster.ensembles)];
     let mut first: BTreeMap<&RoleName, &HostName> = BTreeMap::new();
@@ -62,7 +59,7 @@ pub fn render(cluster: &Cluster, templates: &Templates) -> Result<Vec<DesiredHos
         let mut diagnostics = Diagnostics::new();
         let mut rendered = Vec::with_capacity(hosts.len());
         for host in hosts {
-            let of_host = context_of_host(cluster, templates, host);
+            let of_host = context_of_host(cluster, host);
             let work = Work {
                 cluster,
                 context: context.iter().chain(&of_host).collect(),
@@ -105,14 +102,8 @@ pub fn render(cluster: &Cluster, templates: &Templates) -> Result<Vec<DesiredHos
 }
 
 /// The parts of the context that all templates of a host share.
-fn context_of_host(cluster: &Cluster, templates: &Templates, host: &ClusterHost) -> [Shared; 2] {
-    [
-        Shared::new("exports", &exported(cluster, host)),
-        match templates.has_former_names {
-            true => Shared::new("host", &former_names::host(cluster, host)),
-            false => Shared::new("host", &HostContext::new(host)),
-        },
-    ]
+fn context_of_host(cluster: &Cluster, host: &ClusterHost) -> [Shared; 2] {
+    [Shared::new("exports", &exported(cluster, host)), Shared::new("host", &HostContext::new(host))]
 }
 
 /// Renders all hosts for one intermediate step of a membership change in an ensemble. `round` holds the member lists
@@ -256,6 +247,7 @@ impl<'a> Work<'_, 'a> {
             looked_at: looked_at.into_iter().cloned().collect(),
             scripts: Arc::new(scripts),
             keys: Vec::new(),
+            kept_settings: Vec::new(),
             mirrors: None,
             mirrored: BTreeSet::new(),
             data: self.cluster.data_directories(self.host),

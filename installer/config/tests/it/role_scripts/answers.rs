@@ -130,7 +130,7 @@ impl Services {
             "PATH={here}/bin:$PATH ADDRESS=127.0.0.1 MASTER=127.0.0.1 PORT={port} MEMBER=127.0.0.1:{port} MASTERS=$MEMBER \
              SCHEME=http DATA_DIR={here} IMAGE_RECORDS={here}\n"
         );
-        let library = config::render::library(&Data::built_in());
+        let library = config::render::built_in_library();
         let fact = |(number, script): (usize, &&str)| {
             let linked =
                 library.link(script).replace("/usr/local/libexec/calico-mesos-install", "/var/run/bin");
@@ -431,8 +431,20 @@ fn docker_is_unhealthy_if_a_working_etcd_does_not_hear_from_it() {
         let daemon = Daemon::start(&services.place, "dockerd", "--cluster-advertise=10.0.0.5:2376");
         services.place.main_process(daemon.0.id());
         services.place.program("iptables", "exit 4");
+        services.place.program("curl", "");
         let said = services.ask(&script("docker/health", "ETCD=http://127.0.0.1:1,http://$MEMBER")).unwrap();
         assert_eq!(said == "it is not cut off", is_healthy, "{registered} {uptime}: {said}");
+    }
+}
+
+#[test]
+#[ignore = "needs curl"]
+fn docker_is_unhealthy_if_it_does_not_respond() {
+    for (form, is_healthy) in [(Form::Recorded, true), (Form::Silent, false), (Form::Failed, false)] {
+        let services = Services::new(form, vec![("/_ping", "OK".to_owned())]);
+        services.place.program("iptables", "exit 4");
+        let said = services.ask(&script("docker/health", "")).unwrap();
+        assert_eq!(!said.contains("does not respond"), is_healthy, "{form:?}: {said}");
     }
 }
 
@@ -457,6 +469,7 @@ fn docker_is_unhealthy_without_its_iptables_rules() {
         let daemon = Daemon::start(&services.place, "dockerd", option);
         services.place.main_process(daemon.0.id());
         services.place.program("iptables", &format!("if [ $2 = nat ]; then {nat}; else {filter}; fi"));
+        services.place.program("curl", "");
         let health = script("docker/health", "").replace("/sys/class/net/docker0", "/");
         let said = services.ask(&health.replace("/etc/docker", "/var/run")).unwrap();
         assert_eq!(said == "it is not cut off", is_healthy, "{nat}, {filter}: {said}");

@@ -8,7 +8,7 @@ use crate::role_scripts::Place;
 fn any_living_member_tells_whether_foreign_keys_are_refused() {
     let data = Data::built_in();
     let script =
-        config::render::library(&data).link(data.text("templates/etcd-client/foreign").unwrap().text());
+        config::render::built_in_library().link(data.text("templates/etcd-client/foreign").unwrap().text());
     let place = Place::new();
     let members = r#"case $* in
         *//strict:*) printf 'HTTP/1.1 401 Unauthorized\r\n\r\n' ;;

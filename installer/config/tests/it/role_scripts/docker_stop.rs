@@ -9,7 +9,7 @@ use testkit::fixtures::{rendered, resolve};
 use crate::role_scripts::{INVENTORY, Place};
 
 const WRAPPER: &str = "/usr/local/libexec/calico-mesos-install/mesos-docker";
-const DELAY: &str = "mesos_agent_docker_stop_delay = '2s'";
+const NO_DELAY: &str = "mesos_agent_docker_stop_delay = '0s'";
 
 fn inventory(vars: &str) -> String {
     format!("{INVENTORY}{vars}").replace(r#"["mesos"]"#, r#"["docker"]"#)
@@ -33,7 +33,7 @@ fn with_wrapper(vars: &str) -> Place {
 
 #[test]
 fn a_running_container_is_stopped_after_the_delay_with_its_whole_timeout() {
-    for (vars, name, pause) in [(DELAY, "running", "sleep 2\n"), (DELAY, "exited", ""), ("", "running", "")] {
+    for (vars, name, pause) in [("", "running", "sleep 2\n"), ("", "exited", ""), (NO_DELAY, "running", "")] {
         let words = format!("-H s stop -t 10 {name}");
         assert_eq!(
             with_wrapper(vars).says(&format!("wrapper {words}; echo $?")),
@@ -44,7 +44,7 @@ fn a_running_container_is_stopped_after_the_delay_with_its_whole_timeout() {
 
 #[test]
 fn the_stop_outlives_the_executors_process_group() {
-    let place = with_wrapper(DELAY);
+    let place = with_wrapper("");
     place.program("sleep", "kill -s KILL -- -$EXECUTOR");
     place.run("setsid sh -c 'EXECUTOR=$$ wrapper -H s stop -t 10 running >/var/lib/stopped'; :");
     eventually("the stop", LIMIT, || {
@@ -55,9 +55,9 @@ fn the_stop_outlives_the_executors_process_group() {
 
 #[test]
 fn the_delay_is_limited_and_restarts_nothing() {
-    let errors = resolve(&inventory(&DELAY.replace('2', "4")), &Data::built_in()).1.to_string();
+    let errors = resolve(&inventory(&NO_DELAY.replace('0', "4")), &Data::built_in()).1.to_string();
     assert!(errors.contains(r#"from "0s" to "3s""#), "{errors}");
-    let (before, after) = (agent(""), agent(DELAY));
+    let (before, after) = (agent(NO_DELAY), agent(""));
     let changed = after.files.iter().filter(|(path, file)| before.files[*path].content != file.content);
     assert_eq!(Vec::from_iter(changed.map(|(path, _)| path.as_str())), [WRAPPER]);
     assert!(after.units.iter().flat_map(|unit| &unit.reads).all(|path| path.as_str() != WRAPPER));

@@ -55,8 +55,17 @@ fn an_inactive_framework_is_not_taken_for_the_new_registration() {
 }
 
 #[test]
+fn the_elected_master_restarts_to_drop_a_role() {
+    let (place, setting) = (Place::new(), setting("marathon_options.mesos_role = ''").unwrap());
+    place.program("systemctl", r#"echo "$@""#);
+    let [follower, old, new] = [None, Some("db"), Some("*")].map(listing);
+    let (_, said) = run(&place, &setting, &setting.write, [&old, &new, &follower]);
+    assert!(said.starts_with("restart mesos-master.service"), "{said}");
+}
+
+#[test]
 fn an_election_is_planned_for_a_change_and_after_an_interrupted_run() {
-    assert!(setting("").is_none());
+    assert!(setting("marathon_options = { mesos_role = '', mesos_user = '' }").is_none());
     let (place, setting) = (Place::new(), setting(OPTIONS).unwrap());
     let read = |role| run(&place, &setting, &setting.read, [&listing(role); 3]).1;
     let remember = |value: &str| fs_err::write(place.path("marathon-registration"), value).unwrap();

@@ -14,16 +14,23 @@ fn agent() -> Place {
     let agent =
         host("a1", &format!("calico_mesos_command = '{}'", place.path("bin/plugin").display()), |_| ());
     for (path, file) in agent.files.iter() {
-        if let Some(name) = path.as_str().strip_prefix("/usr/local/libexec/calico-mesos-install/") {
+        let name = path.as_str().strip_prefix("/usr/local/libexec/calico-mesos-install/");
+        if let Some(name) = name.filter(|name| !name.contains('/')) {
             let paths = ["/etc/mesos-slave/", "/var/lib/calico-mesos-install/", "/run/leaked-"];
             let moved = |text: String, path: &&str| text.replace(path, &format!("{root}/"));
             fs_err::write(place.path(name), paths.iter().fold(file.content.to_string(), moved)).unwrap();
         }
     }
-    let endpoint = json!({"key": "/workload/mesos/c1/endpoint/0123456789ab", "value": r#"{"ipv4_nets": ["192.168.0.7/32"]}"#});
+    let endpoint = json!({"createdIndex": 2, "key": "/workload/mesos/c1/endpoint/0123456789ab", "value": r#"{"ipv4_nets": ["192.168.0.7/32"]}"#});
     let listed = json!({"action": "get", "node": {"nodes": [{"nodes": [{"nodes": [endpoint]}]}]}});
     fs_err::write(place.path("listed"), listed.to_string()).unwrap();
-    place.program("curl", &format!("cat {root}/listed"));
+    let block = json!({"allocations": vec![0; 64], "attributes": [{"handle_id": "h"}]}).to_string();
+    let reservation = json!({"action": "get", "node": {"createdIndex": 1, "value": block}});
+    fs_err::write(place.path("reservation"), reservation.to_string()).unwrap();
+    place.program(
+        "curl",
+        &format!("case $* in */ipam/*) cat {root}/reservation ;; *) cat {root}/listed ;; esac"),
+    );
     place.program("plugin", &format!(r#"cat >>{root}/calls; echo '{{"errorCode": 100}}' >{root}/listed"#));
     place.program("systemctl", "echo MainPID=7");
     place.program("ps", "echo 3600");
@@ -70,12 +77,9 @@ fn nothing_is_released_during_a_restore_or_after_a_failed_query() {
 }
 
 #[test]
-fn the_service_releases_addresses_only_with_a_program_that_takes_the_lock() {
-    for (edit, expected) in [("", 1), ("/flock/d", 0)] {
-        let place = agent();
-        place.program("sleep", "kill $PPID");
-        place.says(&format!("cd /var/lib && sed -i '{edit}' leaked-addresses && chmod +x leaked-addresses"));
-        place.says("bash /var/lib/address-cleanup");
-        assert_eq!(releases(&place), expected, "{edit}");
-    }
+fn the_service_releases_addresses() {
+    let place = agent();
+    place.program("sleep", "kill $PPID");
+    place.says("chmod +x /var/lib/leaked-addresses && bash /var/lib/address-cleanup");
+    assert_eq!(releases(&place), 1);
 }

@@ -186,6 +186,10 @@ fn brought(host: &DesiredHost) -> BTreeSet<String> {
     let mut programs: BTreeSet<String> =
         host.files.keys().map(|path| name_of(path.as_str()).to_owned()).collect();
     for package in &host.packages {
+        if package.name.as_str() == config::desired::firewall::PACKAGE {
+            programs.insert("nft".to_owned());
+            continue;
+        }
         let spec = fs_err::read_to_string(top().join(format!("specs/{}.spec.tera", package.name))).unwrap();
         let required = spec.split("Requires: ").skip(1).filter_map(|rest| rest.split_whitespace().next());
         let files = spec.split("%files").skip(1).flat_map(str::split_whitespace);
@@ -198,8 +202,8 @@ fn brought(host: &DesiredHost) -> BTreeSet<String> {
 /// The hosts of the inventory without and with TLS, which has scripts of its own.
 fn hosts() -> Vec<DesiredHost> {
     let (data, directory) = (Data::built_in(), tempfile::tempdir().unwrap());
-    let mut hosts =
-        testkit::fixtures::rendered(INVENTORY, &data).unwrap_or_else(|diagnostics| panic!("{diagnostics}"));
+    let mut hosts = testkit::fixtures::rendered(&format!("{INVENTORY}tls.mode = 'off'"), &data)
+        .unwrap_or_else(|diagnostics| panic!("{diagnostics}"));
     let text =
         format!("{INVENTORY}tls = {{ mode = \"generate\", dir = \"{}/tls\" }}\n", directory.path().display());
     let base = PathBase { directory: "/operator".into(), home: None };

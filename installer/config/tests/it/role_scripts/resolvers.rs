@@ -12,10 +12,7 @@ struct Agent(Place);
 
 impl Agent {
     fn new(vars: &str, resolv_conf: &str) -> Self {
-        Self::with_data(&Data::built_in(), vars, resolv_conf)
-    }
-
-    fn with_data(data: &Data, vars: &str, resolv_conf: &str) -> Self {
+        let data = &Data::built_in();
         let inventory = format!("{INVENTORY}{vars}")
             .replace(r#"["agent"]"#, r#"["agent", "task-dns"]"#)
             .replace(r#"["mesos"]"#, r#"["docker"]"#);
@@ -25,6 +22,7 @@ impl Agent {
         for name in ["add-nameserver", "mesos-dns-config", "mesos-dns-watchdog", "mesos-docker"] {
             agent.install(name, &file(&format!("/usr/local/libexec/calico-mesos-install/{name}")).content);
         }
+        agent.0.program("hide-env", r#"exec "$@""#);
         agent.install("obstacle", &fact(&host, "task_dns_obstacle"));
         agent.install("cleanup", data.text("templates/task-dns/cleanup").unwrap().text());
         agent.write("etc/mesos-dns/config.json", &file("/etc/mesos-dns/config.json").content);
@@ -101,18 +99,6 @@ fn every_lookup_starts_at_mesos_dns_until_the_cleanup() {
 }
 
 #[test]
-fn a_copy_of_an_earlier_cleanup_still_removes_the_server() {
-    let (mut data, original) = (Data::built_in(), "nameserver 10.0.0.53\n");
-    data.insert(
-        "templates/task-dns/cleanup",
-        "sed -i '/# added by calico-mesos-install$/d' /etc/resolv.conf\n",
-    );
-    let agent = Agent::with_data(&data, "", &format!("{OURS}{original}"));
-    assert!(agent.resolv_conf_after("add-nameserver").starts_with("nameserver 10.0.0.4 "));
-    assert_eq!(agent.resolv_conf_after("cleanup"), original);
-}
-
-#[test]
 fn a_concurrent_change_of_resolv_conf_is_kept() {
     let agent = Agent::new("", "");
     agent.install("dd", "echo nameserver 10.0.0.53 >/etc/resolv.conf");
@@ -166,7 +152,7 @@ fn mesos_dns_does_not_count_as_its_own_upstream() {
 
 #[test]
 fn mesos_dns_can_be_the_only_server_in_every_mode_in_which_docker_accepts_it() {
-    let (on, off) = (Agent::new("docker_only_mesos_dns = true", ""), Agent::new("", ""));
+    let (on, off) = (Agent::new("", ""), Agent::new("docker_only_mesos_dns = false", ""));
     for (agent, version, given, expected) in [
         (&on, "20.10.24", "--net host", "--dns=10.0.0.4 --net host"),
         (&on, "1.12.0", "--net host", "--dns=10.0.0.4 --net host"),

@@ -11,8 +11,8 @@ use testkit::fixtures::{rendered, resolve};
 
 use crate::role_scripts::{INVENTORY, Place, fact};
 
-fn with_copy() -> String {
-    INVENTORY.replace(r#"["master"]"#, r#"["master", "state-copy"]"#)
+fn without_copy() -> String {
+    format!("{INVENTORY}state_copy = false")
 }
 
 fn master(inventory: &str, data: &Data) -> DesiredHost {
@@ -35,7 +35,7 @@ fn the_publisher_passes_its_tests() {
 
 #[test]
 fn mesos_dns_reads_and_needs_the_copy_only_if_masters_have_it() {
-    for (inventory, has_copy, port) in [(INVENTORY, false, 5050), (with_copy().as_str(), true, 5053)] {
+    for (inventory, has_copy, port) in [(without_copy().as_str(), false, 5050), (INVENTORY, true, 5053)] {
         let host = master(inventory, &Data::built_in());
         let file = &host.files[&"/etc/mesos-dns/config.json".parse::<HostPath>().unwrap()];
         let config: Value = serde_json::from_str(&file.content).unwrap();
@@ -48,7 +48,7 @@ fn mesos_dns_reads_and_needs_the_copy_only_if_masters_have_it() {
 #[test]
 fn mesos_dns_also_asks_a_master_that_leaves_in_a_later_plan() {
     let data = Data::built_in();
-    let (cluster, _) = resolve(&with_copy(), &data);
+    let (cluster, _) = resolve(INVENTORY, &data);
     let mut round = cluster.ensembles.clone();
     round.get_mut("mesos-master").unwrap().lingering.push("10.0.0.9".to_owned());
     let hosts = render_round(&cluster, &round, &Templates::load(&data, &cluster.roles).unwrap()).unwrap();
@@ -58,28 +58,15 @@ fn mesos_dns_also_asks_a_master_that_leaves_in_a_later_plan() {
 
 #[test]
 fn no_file_mentions_the_role_in_a_cluster_without_it() {
-    let host = master(&format!("access.firewall = 'nftables'\n{INVENTORY}"), &Data::built_in());
+    let host = master(&without_copy(), &Data::built_in());
     for (path, file) in &host.files {
         assert!(!file.content.contains("state-copy"), "{path}");
     }
 }
 
 #[test]
-fn an_older_copy_of_the_dns_role_gets_the_dependency() {
-    let (mut data, path) = (Data::built_in(), "roles/mesos-dns.toml");
-    let text = data.text(path).unwrap().text().to_owned();
-    data.insert(
-        path,
-        Vec::from_iter(text.split("\n\n").filter(|table| !table.contains("role = \"state-copy\"")))
-            .join("\n\n"),
-    );
-    assert!(dns_waits_for_the_copy(&master(&with_copy(), &data)));
-}
-
-#[test]
 fn all_masters_have_the_role_and_no_other_host() {
-    let errors =
-        |roles| resolve(&with_copy().replace(r#"["agent"]"#, roles), &Data::built_in()).1.to_string();
+    let errors = |roles| resolve(&INVENTORY.replace(r#"["agent"]"#, roles), &Data::built_in()).1.to_string();
     assert!(errors("['mesos-master']").contains("`a1` is missing the role `state-copy`"));
     assert!(errors("['agent', 'state-copy']").contains("needs `mesos-master` on the same host"));
 }
@@ -87,7 +74,7 @@ fn all_masters_have_the_role_and_no_other_host() {
 #[test]
 fn names_count_as_frozen_after_two_minutes() {
     let place = Place::new();
-    let script = fact(&master(&with_copy(), &Data::built_in()), "state_copy_frozen");
+    let script = fact(&master(INVENTORY, &Data::built_in()), "state_copy_frozen");
     let script = script.replace("/run/state-copy", "/var/lib");
     assert_eq!(place.says(&script), "no");
     for (seconds, expected) in [(120, "no"), (121, "no master is elected")] {
@@ -98,7 +85,7 @@ fn names_count_as_frozen_after_two_minutes() {
 
 #[test]
 fn a_host_reports_its_own_stale_names_unless_a_master_explains_them() {
-    let script = fact(&master(&with_copy(), &Data::built_in()), "mesos_dns_is_stale");
+    let script = fact(&master(INVENTORY, &Data::built_in()), "mesos_dns_is_stale");
     let (library, own) = script.split_once("# template: ").unwrap();
     for (age, refresh, publishers, expected) in [
         (110, 1, "", "no"),
@@ -125,14 +112,12 @@ fn a_host_reports_its_own_stale_names_unless_a_master_explains_them() {
 
 #[test]
 fn a_master_that_is_an_agent_reaches_its_peers_without_root() {
-    let inventory = with_copy().replace(r#""state-copy"]"#, r#""state-copy", "agent"]"#);
-    let hosts = rendered(&format!("access.firewall = 'nftables'\n{inventory}"), &Data::built_in()).unwrap();
+    let inventory = INVENTORY.replace(r#"["master"]"#, r#"["master", "agent"]"#);
+    let hosts = rendered(&inventory, &Data::built_in()).unwrap();
     let file =
         |host: &DesiredHost, path: &str| host.files[&path.parse::<HostPath>().unwrap()].content.to_string();
     assert!(file(&hosts[0], "/etc/systemd/system/state-copy.service").contains("\nUser=daemon\n"));
-    let rejects_users = |host| {
-        let rules = file(host, config::desired::firewall::RULES_FILE);
-        rules.split("chain ").any(|chain| chain.starts_with("local_users") && chain.contains("dport 5053"))
-    };
-    assert_eq!([&hosts[0], &hosts[3]].map(rejects_users), [false, true]);
+    let admits =
+        |host| file(host, config::desired::firewall::RULES_FILE).contains("admit unit state-copy.service");
+    assert_eq!([&hosts[0], &hosts[3]].map(admits), [true, false]);
 }

@@ -325,18 +325,18 @@ fn errors_in_requirements_facts_and_rules() {
       help: use a variable of type cidr
 
     # a fact of two roles
-    roles/docker.toml:90:8: the fact `docker_version` is also defined by the role `web`
+    roles/docker.toml:88:8: the fact `docker_version` is also defined by the role `web`
       help: rename one of the facts
     roles/web.toml:3:8: the fact `docker_version` is also defined by the role `docker`
       help: rename one of the facts
 
     # a rule that expects nothing
     roles/web.toml:4:9: `expect` must have at least one entry, each with exactly one condition
-      help: in each entry, set exactly one of `is`, `on_one_host`, `same_everywhere`, `matches`, `holds`, `holds_own`, `installed`, `line_for_each`, `sessions` and `address_of`
+      help: in each entry, set exactly one of `is`, `on_one_host`, `same_everywhere`, `matches`, `holds`, `holds_own`, `installed`, `sessions` and `address_of`
 
     # a rule that expects two things at once
     roles/web.toml:4:9: `expect` must have at least one entry, each with exactly one condition
-      help: in each entry, set exactly one of `is`, `on_one_host`, `same_everywhere`, `matches`, `holds`, `holds_own`, `installed`, `line_for_each`, `sessions` and `address_of`
+      help: in each entry, set exactly one of `is`, `on_one_host`, `same_everywhere`, `matches`, `holds`, `holds_own`, `installed`, `sessions` and `address_of`
 
     # a check that finds no host
     roles/web.toml:6:6: `etcd-member` is not the name of a `verify` check that identifies a single host, such as the leader

@@ -56,7 +56,7 @@ fn what_daemons_refuse_is_found_offline() {
             "mesos_master_flags = { weights = \"a=2,b=1\", roles = \"a\" }",
             "the role `b` is in `weights` but not in `roles`",
         ),
-        ("mesos_master_flags = { authenticate_http = true }", "`[access] secrets = \"secrets.toml\"`"),
+        ("mesos_master_flags = { authenticate_http = true }\n[access]\nsecrets = false", "`secrets = false`"),
         (
             "marathon_options = { default_accepted_resource_roles = \"*, a\" }",
             "not offered resources of the role `a`",
@@ -121,7 +121,14 @@ fn what_daemons_refuse_is_found_offline() {
         ("docker_hosts = [\"tcp://0.0.0.0\"]", "an address with its port"),
         ("zookeeper_settings = { \"metricsProvider.httpPort\" = 8080 }", "`marathon` already listens on it"),
         ("marathon_zk_protected = true", "in this release cannot protect"),
-        ("marathon_options = { http_credentials = \"a:b\" }", "any user on the host could read the password"),
+        (
+            "marathon_options = { http_credentials = \"a:b\" }",
+            "already gets its password from `[access] secrets`",
+        ),
+        (
+            "marathon_options = { http_credentials = \"a:b\" }\n[access]\nsecrets = false",
+            "any user on the host could read the password",
+        ),
         ("mesos_agent_flags = { enforce_container_disk_quota = true }", "without the isolator `posix/disk`"),
         ("docker_options = [\"--icc=false\", \"--iptables=false\"]", "`icc = false` requires iptables"),
         (
@@ -214,7 +221,7 @@ fn what_daemons_refuse_is_found_offline() {
         assert!(said.contains(words) && said.starts_with("inventory.toml:"), "{vars}: {said}");
     }
     // Files of the roles and flags of the inventory would say the same.
-    let secrets = "[access]\nsecrets = \"secrets.toml\"\n[vars]\nmesos_master_flags = { credentials = \"/x\" }\n\
+    let secrets = "[vars]\nmesos_master_flags = { credentials = \"/x\" }\n\
                    mesos_agent_flags = { credential = \"/x\" }\nmarathon_options = { mesos_authentication_principal = \"x\" }";
     let said = diagnostics(&SMALL.replace("[vars]", secrets));
     let is_duplicate =
@@ -230,6 +237,7 @@ etcd_environment = { GODEBUG = "netdns=go", ETCD_LISTEN_METRICS_URLS = "http://0
 mesos_agent_isolation = ["cgroups/cpu", "cgroups/perf_event", "com_example_Isolator"]
 mesos_agent_flags = { perf_events = "cycles", docker_registry = "https://a.example.org:5000", executor_environment_variables = { PATH = "/bin" } }
 docker_config = { default-runtime = "nvidia", runtimes = { nvidia = { path = "/x" } }, log-opts = { max-file = "3" }, icc = false }
+docker_log_max_size = ""
 docker_options = ["--oom-score-adjust -500", "-D", "-lerror", "--dns 1.1.1.1", "--dns=1.0.0.1"]
 mesos_agent_disks = { "/mnt/a" = { type = "mount", size = 5 } }
 zookeeper_commands = ["stat"]
@@ -250,7 +258,7 @@ mesos_agent_resources = { disk = 5, "gpus(*)" = "{gpu-0, gpu-1}", ports = "[2000
     let older = SMALL
         .replace("0.28", "0.26")
         .replace("[vars]", "[packages]\nprovided = [\"calicoctl\", \"docker\", \"etcd\", \"marathon\", \"mesos-dns\", \"zookeeper\"]\n[vars]")
-        .replace("[vars]", "[vars]\nmesos_agent_flags = { docker_puller = \"x\" }");
+        .replace("[vars]", "[vars]\nmesos_agent_flags.docker_puller = 'x'\nmesos_master_flags.roles = 'marathon'");
     assert_eq!(diagnostics(&older), "");
 }
 
@@ -317,7 +325,7 @@ fn docker_gets_only_options_with_which_it_starts() {
             "a slice such as docker.slice",
         ),
     ] {
-        let said = diagnostics(&SMALL.replace("[vars]", &format!("[vars]\n{vars}")));
+        let said = diagnostics(&with_own_logging(vars));
         assert!(said.contains(words) && said.matches("help:").count() == 1, "{vars}: {said}");
     }
     for vars in [
@@ -331,8 +339,14 @@ fn docker_gets_only_options_with_which_it_starts() {
         "docker_storage_driver = \"devicemapper\"\ndocker_options = [\"--storage-opt dm.basesize=20G\"]",
         r#"docker_config = { ipv6 = true, fixed-cidr-v6 = "fd00::/64", fixed-cidr = "172.17.4.0/24", default-gateway = "172.17.0.254" }"#,
     ] {
-        assert_eq!(diagnostics(&SMALL.replace("[vars]", &format!("[vars]\n{vars}"))), "", "{vars}");
+        assert_eq!(diagnostics(&with_own_logging(vars)), "", "{vars}");
     }
+}
+
+/// An inventory in which Docker's logs are rotated only if `vars` sets a size.
+fn with_own_logging(vars: &str) -> String {
+    let size = if vars.contains("docker_log_max_size") { "" } else { "docker_log_max_size = ''" };
+    SMALL.replace("[vars]", &format!("[vars]\n{size}\n{vars}"))
 }
 
 #[test]
@@ -343,6 +357,8 @@ fn the_bridge_of_docker_is_not_in_the_pool_of_its_other_networks() {
     };
     let bridge = " --bip=172.17.0.1/16";
     assert!(!docker("").contains("--bip"));
+    let own = docker("docker_bridge_network = '172.31.0.0/24'\ndocker_options = ['--bip=172.31.0.7/24']");
+    assert!(own.contains(" --bip=172.31.0.7/24") && own.matches("--bip").count() == 1, "{own}");
     assert!(
         docker("docker_config = { default-address-pools = [{ base = \"172.30.0.0/16\", size = 24 }] }")
             .contains(bridge)
@@ -396,13 +412,20 @@ fn settings_of_daemons_reach_their_files() {
 fn settings_that_would_stop_a_daemon_are_refused() {
     for (vars, said) in [
         ("zookeeper_java_options = [\"-Xms1g\"]", "exceeds the maximum (`-Xmx512m`)"),
+        ("docker_options = ['--bip=172.31.0.1/24']", "is outside `docker_bridge_network`"),
+        ("docker_options = ['--host=tcp://127.0.0.1:2375']", "set the variable `docker_hosts`"),
+        ("zookeeper_settings = { initLimit = 20 }", "set the variable `zookeeper_init_limit`"),
+        (
+            "marathon_environment = { MARATHON_FAILOVER_TIMEOUT = 9 }",
+            "`failover_timeout` in `marathon_options`",
+        ),
         ("mesos_agent_environment = { MESOS_PORT = 1 }", "set the variable `mesos_agent_port`"),
         (
             "marathon_environment = { MARATHON_HOME = \"/opt\" }",
             "remove this environment variable: the program would read it as the option `home`",
         ),
         (
-            "mesos_agent_flags = { container_logger = \"org_example_Logger\" }",
+            "task_log_megabytes = 0\nmesos_agent_flags = { container_logger = \"org_example_Logger\" }",
             "`org_example_Logger` is not loaded",
         ),
         (
@@ -428,13 +451,13 @@ fn settings_that_would_stop_a_daemon_are_refused() {
 }
 
 #[test]
-fn docker_rotates_logs_only_on_request() {
+fn docker_rotates_logs_unless_the_size_is_empty() {
     let unit = |vars: &str| {
         let text = SMALL.replace("[vars]", &format!("[vars]\n{vars}"));
         file(&text, "a1", "/etc/systemd/system/docker.service.d/calico-mesos.conf").unwrap()
     };
     let options = " --log-opt=max-size=10m --log-opt=max-file=5";
-    assert_eq!(unit("docker_log_max_size = '10m'"), unit("") + options);
+    assert_eq!(unit(""), unit("docker_log_max_size = ''") + options);
 }
 
 #[test]
@@ -442,8 +465,10 @@ fn the_balancer_gets_the_settings_of_its_version() {
     let inventory = |vars: &str| {
         SMALL.replace("\"agent\"", "\"agent\", \"marathon-lb\"").replace("[vars]", &format!("[vars]\n{vars}"))
     };
-    let (version, image) = ("marathon_lb_version = '1.15'", "marathon_lb_image = 'site/marathon-lb:v1.15.0'");
-    for (vars, is_new) in [("", false), (image, false), (&format!("{version}\n{image}"), true)] {
+    let (version, image) = ("marathon_lb_version = '1.3'", "marathon_lb_image = 'site/marathon-lb:v1.15.0'");
+    for (vars, is_new) in
+        [("", true), (image, true), (version, false), (&format!("{version}\n{image}"), false)]
+    {
         let unit = file(&inventory(vars), "a1", "/etc/systemd/system/marathon-lb.service").unwrap();
         assert_eq!(unit.contains("marathon-lb115.tar"), is_new, "{unit}");
         for name in ["resync", "backend-head", "http-options", "hosts"] {
@@ -453,9 +478,9 @@ fn the_balancer_gets_the_settings_of_its_version() {
             assert_eq!((is_written, unit.contains(&path)), (is_used, is_used), "{path} with {vars}");
         }
     }
-    let errors = testkit::fixtures::resolve(&inventory(version), &Data::built_in()).1.to_string();
-    assert!(errors.contains("but the image is mesosphere/marathon-lb:v1.3.1"), "{errors}");
-    let retagged = inventory(&format!("{version}\nmarathon_lb_image = 'site/lb:1.3.1'"));
+    let unit = file(&inventory(version), "a1", "/etc/systemd/system/marathon-lb.service").unwrap();
+    assert!(unit.contains(" mesosphere/marathon-lb:v1.3.1"), "{unit}");
+    let retagged = inventory("marathon_lb_image = 'site/lb:1.3.1'");
     let errors = testkit::fixtures::resolve(&retagged, &Data::built_in()).1.to_string();
     assert!(errors.contains("but the image is site/lb:1.3.1"), "{errors}");
 }

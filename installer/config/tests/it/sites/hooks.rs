@@ -6,20 +6,16 @@ use testkit::fixtures::rendered;
 
 const HOOK: &str = "calico_mesos_install_TaskAddressHook";
 
-fn with_role() -> String {
-    SMALL.replace(r#"["agent"]"#, r#"["agent", "task-address-hook"]"#)
-}
-
 fn only_docker(inventory: &str) -> String {
     inventory.replace(r#"["mesos", "docker"]"#, r#"["docker"]"#)
 }
 
 #[test]
 fn the_hook_is_loaded_last_with_any_containerizers() {
-    let docker = only_docker(&with_role());
+    let docker = only_docker(SMALL);
     for (inventory, earlier, list) in [
-        (with_role(), "com_mesosphere_mesos_NetworkHook,", "/calico/modules.json"),
-        (docker.replace(r#""agent", "#, r#""agent", "task-logs", "#), "", "/etc/mesos/agent-modules.json"),
+        (SMALL.to_owned(), "com_mesosphere_mesos_NetworkHook,", "/calico/modules.json"),
+        (docker.replace("[vars]", "vars.task_log_megabytes = 0"), "", "/etc/mesos/agent-modules.json"),
         (docker, "", "/etc/mesos/agent-modules.json"),
     ] {
         assert_eq!(file(&inventory, "a1", "/etc/mesos-slave/hooks").unwrap(), format!("{earlier}{HOOK}"));
@@ -34,7 +30,8 @@ fn the_role_has_no_effect_on_a_mesos_that_the_hook_was_not_built_for() {
     for (release, provided, is_used) in
         [("0.28", others, true), ("0.28", "'mesos'", false), ("0.27", others, false), ("0.26", others, false)]
     {
-        let inventory = format!("packages.provided = [{provided}]{}", with_role().replace("0.28", release));
+        let inventory = format!("packages.provided = [{provided}]{}", SMALL.replace("0.28", release));
+        let inventory = inventory.replace("[vars]", "vars.mesos_master_flags.roles = 'marathon'");
         let agent = rendered(&inventory, &Data::built_in()).unwrap().pop().unwrap();
         let is_installed = agent.packages.iter().any(|package| package.name.as_str() == "task-address-hook");
         let is_loaded = agent.files.values().any(|file| file.content.contains(HOOK));
@@ -51,7 +48,9 @@ fn a_hook_that_no_module_file_loads_is_rejected() {
         ("mesos_agent_flags.modules = '{\"libraries\": []}'", true),
         ("mesos_agent_flags.modules = 'file:///etc/site-modules.json'", false),
     ] {
-        let vars = format!("[vars]\nmesos_agent_flags.hooks = 'org_Hook'\n{vars}");
+        let vars = format!(
+            "[vars]\ntask_address_hook = false\ntask_log_megabytes = 0\nmesos_agent_flags.hooks = 'org_Hook'\n{vars}"
+        );
         let errors = rendered(&only_docker(SMALL).replace("[vars]", &vars), &Data::built_in()).err();
         let is_reported = errors.map(|errors| errors.to_string().contains("loads the hook `org_Hook`"));
         assert_eq!(is_reported, is_rejected.then_some(true), "{vars}");
@@ -65,7 +64,7 @@ fn a_copied_template_that_omits_the_hook_is_rejected() {
     {
         let mut data = Data::built_in();
         data.insert(format!("templates/mesos-agent/{template}"), content);
-        let errors = rendered(&only_docker(&with_role()), &data).unwrap_err().to_string();
+        let errors = rendered(&only_docker(SMALL), &data).unwrap_err().to_string();
         assert!(errors.contains(&format!("no module file loads the hook `{HOOK}`")), "{errors}");
     }
 }

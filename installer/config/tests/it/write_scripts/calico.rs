@@ -2,12 +2,12 @@
 
 use serde_json::json;
 
-use super::harness::{Host, INVENTORY, TLS};
+use super::harness::{Host, INVENTORY};
 
 #[test]
 #[ignore = "needs root and etcd"]
 fn defaults_are_added_and_changed_values_stay() {
-    let host = Host::new("a1", &format!("{INVENTORY}{TLS}"));
+    let host = Host::new("a1", INVENTORY);
     host.start_etcd();
     host.put("/calico/bgp/v1/global/as_num", "65001");
     host.check("calico-node/defaults.write", &["/calico/v1/config/", "/calico/bgp/v1/global/node_mesh"]);
@@ -15,6 +15,7 @@ fn defaults_are_added_and_changed_values_stay() {
 }
 
 const BLOCK: &str = "/calico/ipam/v2/assignment/ipv4/block/192.168.0.0-26";
+const HANDLES: &str = "/calico/ipam/v2/handle/";
 const DOCKER: &str = "/docker/network/v1.0";
 const PROFILES: &str = "/calico/v1/policy/profile";
 
@@ -43,6 +44,10 @@ fn add_interface(host: &Host, endpoint: &str) {
 /// Adds the three tasks, with the first three addresses of a block.
 fn add_tasks(host: &Host, orchestrator: &str) {
     let mut allocations = vec![None; 64];
+    let handle = (orchestrator == "mesos").then_some("first");
+    if handle.is_some() {
+        host.put(&format!("{HANDLES}first"), r#"{"id": "first", "block": {"192.168.0.0/26": 3}}"#);
+    }
     for (number, (agent, id)) in [("a1", RUNNING), ("a1", EXITED), ("a2", ELSEWHERE)].into_iter().enumerate()
     {
         let workload = if orchestrator == "mesos" { id } else { orchestrator };
@@ -57,7 +62,7 @@ fn add_tasks(host: &Host, orchestrator: &str) {
         "cidr": "192.168.0.0/26",
         "affinity": "host:a1",
         "allocations": allocations,
-        "attributes": [{"handle_id": null, "secondary": {}}],
+        "attributes": [{"handle_id": handle, "secondary": {}}],
         "unallocated": Vec::from_iter(3..64),
     });
     host.put(BLOCK, &block.to_string());
@@ -93,8 +98,51 @@ fn profiles_are_added_and_existing_rules_stay() {
 fn only_the_address_of_an_exited_mesos_task_is_released() {
     let host = agent("");
     add_tasks(&host, "mesos");
-    host.check("calico-node/leaks.write", &[BLOCK, &format!("/calico/v1/host/a1/workload/mesos/{EXITED}/")]);
+    host.check(
+        "calico-node/leaks.write",
+        &[BLOCK, HANDLES, &format!("/calico/v1/host/a1/workload/mesos/{EXITED}/")],
+    );
     assert_only_the_second_address_is_released(&host);
+}
+
+/// Gives the address of the exited task to one that has no endpoint yet.
+const SUCCESSOR: &str = r#"export ETCD_AUTHORITY=127.0.0.1:379
+    echo '{"command": "release", "args": {"ips": ["192.168.0.1"]}}' | /calico/calico_mesos
+    echo '{"command": "reserve", "args": {"ipv4_addrs": ["192.168.0.1"], "uid": "next"}}' | /calico/calico_mesos"#;
+
+fn agent_with_successor() -> Host {
+    let host = agent("");
+    add_tasks(&host, "mesos");
+    host.put("/calico/v1/ipam/v4/pool/192.168.0.0-16", r#"{"cidr": "192.168.0.0/16"}"#);
+    host.sh(SUCCESSOR);
+    host
+}
+
+#[test]
+#[ignore = "needs root and etcd"]
+fn an_address_that_another_task_has_stays_reserved() {
+    let stale = format!("/calico/v1/host/a1/workload/mesos/{EXITED}/");
+    agent_with_successor().check("calico-node/leaks.write", &[&stale]);
+
+    let host = agent("");
+    add_tasks(&host, "mesos");
+    host.put(
+        "/calico/v1/host/a2/workload/libnetwork/libnetwork/endpoint/d",
+        r#"{"ipv4_nets": ["192.168.0.1/32"]}"#,
+    );
+    host.check("calico-node/leaks.write", &[&stale]);
+}
+
+#[test]
+#[ignore = "needs root and etcd"]
+fn the_agents_cleanup_does_not_release_an_address_a_second_time() {
+    let host = agent_with_successor();
+    let block = host.records()[BLOCK].clone();
+    let call = json!({"command": "cleanup", "args": {"hostname": "a1", "container_id": EXITED}});
+    let isolator = "ETCD_AUTHORITY=127.0.0.1:379 /usr/local/libexec/calico-mesos-install/mesos-isolator";
+    assert_eq!(host.sh(&format!("echo '{call}' | {isolator}")), r#"{"error": null}"#);
+    assert_eq!(host.records()[BLOCK], block);
+    assert!(host.records().keys().all(|key| !key.contains(&format!("/mesos/{EXITED}"))));
 }
 
 #[test]

@@ -2,7 +2,10 @@
 
 use config::resolve::{Ensemble, ListedMember};
 
-use super::harness::{ETCD, Host, INVENTORY, TLS};
+use super::harness::{ETCD, Host, INVENTORY};
+
+const ETCDCTL: &str = "etcdctl --endpoints https://10.0.0.1:2379 --cacert /etc/etcd/tls/ca.pem \
+                       --cert /etc/etcd/tls/cert.pem --key /etc/etcd/tls/key.pem";
 
 fn member(inventory: &str) -> Host {
     let host = Host::new("m1", inventory);
@@ -23,11 +26,11 @@ fn change_members(host: &mut Host, change: impl FnOnce(&mut Ensemble)) {
 
 /// Adds a member that needs no process, because it has no vote.
 fn add_learner(host: &Host) {
-    host.wait_for("etcdctl member add m2 --learner --peer-urls=http://10.0.0.2:2380");
+    host.wait_for(&format!("{ETCDCTL} member add m2 --learner --peer-urls=https://10.0.0.2:2380"));
 }
 
 fn member_id(host: &Host, address: &str) -> String {
-    host.sh(&format!("etcdctl member list | grep -F {address}:2380 | cut -d , -f 1"))
+    host.sh(&format!("{ETCDCTL} member list | grep -F {address}:2380 | cut -d , -f 1"))
 }
 
 #[test]
@@ -48,7 +51,7 @@ fn only_the_member_that_has_moved_gets_a_new_address() {
     let mut host = member(INVENTORY);
     add_learner(&host);
     let id = member_id(&host, "10.0.0.1");
-    host.sh(&format!("etcdctl member update {id} --peer-urls=http://localhost:2380"));
+    host.sh(&format!("{ETCDCTL} member update {id} --peer-urls=https://localhost:2380"));
     change_members(&mut host, |ensemble| ensemble.moved = ensemble.old.clone());
     host.check("etcd/address.write", &[&format!("member:{id}")]);
 }
@@ -73,7 +76,7 @@ fn etcd_starts_from_the_backup_of_a_membership_change() {
 #[test]
 #[ignore = "needs root and etcd"]
 fn users_follow_the_inventory_except_those_of_a_retiring_agent_and_of_the_site() {
-    let mut host = member(&format!("{INVENTORY}etcd_clients = ['old:/old/*', 'site:/old/*']{TLS}"));
+    let mut host = member(&format!("{INVENTORY}etcd_clients = ['old:/old/*', 'site:/old/*']"));
     host.write("etcd/users.write").unwrap();
     assert_eq!(host.sh(&format!("curl -fsS {ETCD}/v2/auth/enable")), r#"{"enabled":true}"#);
 
@@ -85,7 +88,7 @@ fn users_follow_the_inventory_except_those_of_a_retiring_agent_and_of_the_site()
     host.put("/calico/bgp/v1/host/a2/ip_addr_v4", "10.0.0.12");
     let one_agent = INVENTORY.replace("{1..2}", "1").replace("{11..12}", "11");
     let retiring = "[[hosts]]\nname = 'a2'\naddress = '10.0.0.12'\nroles = []\n";
-    host.configure(&format!("{one_agent}etcd_clients = ['site:/site/*']{TLS}{retiring}"), |_| ());
+    host.configure(&format!("{one_agent}etcd_clients = ['site:/site/*']\n{retiring}"), |_| ());
     host.check("etcd/users.write", &["user:old", "role:old-", "user:site", "role:site-"]);
     let records = host.records();
     assert!(records.contains_key("user:a2") && records["user:site"].contains("/site/*"), "{records:?}");
@@ -95,17 +98,15 @@ fn users_follow_the_inventory_except_those_of_a_retiring_agent_and_of_the_site()
 #[test]
 #[ignore = "needs root and etcd"]
 fn former_users_are_listed_while_authentication_is_off_and_the_sites_v3_users_stay() {
-    let mut host = member(&format!("{INVENTORY}etcd_clients = ['old:/old/*']{TLS}"));
+    let mut host = member(&format!("{INVENTORY}etcd_clients = ['old:/old/*']"));
     host.write("etcd/users.write").unwrap();
-    let ctl = "etcdctl --endpoints https://10.0.0.1:2379 --cacert /etc/etcd/tls/ca.pem \
-               --cert /etc/etcd/tls/cert.pem --key /etc/etcd/tls/key.pem";
     host.sh(&format!(
-        "for user in old monitor; do {ctl} user add $user --no-password; done &&
-            {ctl} auth disable && curl -fsS -X DELETE {ETCD}/v2/auth/enable"
+        "for user in old monitor; do {ETCDCTL} user add $user --no-password; done &&
+            {ETCDCTL} auth disable && curl -fsS -X DELETE {ETCD}/v2/auth/enable"
     ));
 
-    host.configure(&format!("{INVENTORY}{TLS}"), |_| ());
+    host.configure(INVENTORY, |_| ());
     assert_eq!(host.read("etcd/users.write").unwrap(), "off old?");
     host.write("etcd/users.write").unwrap();
-    assert_eq!(host.sh(&format!("{ctl} user list")), "m1\nmonitor\nroot");
+    assert_eq!(host.sh(&format!("{ETCDCTL} user list")), "m1\nmonitor\nroot");
 }

@@ -39,8 +39,8 @@ roles = ["agent"]
 [vars]
 "#;
 
-/// With TLS, etcd has users.
-pub(super) const TLS: &str = "\n[tls]\nmode = \"generate\"\n";
+/// Before the first run, scripts can read only an etcd without TLS, such as that of a site.
+pub(super) const NO_TLS: &str = "\n[tls]\nmode = 'off'\n";
 
 /// The proxy, which has all permissions in etcd.
 pub(super) const ETCD: &str = "http://127.0.0.1:379";

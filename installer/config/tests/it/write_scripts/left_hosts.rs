@@ -3,7 +3,7 @@
 use planner::plan::{Deletion, DeletionKind};
 use serde_json::{Value, json};
 
-use super::harness::{ETCD, Host, INVENTORY, TLS};
+use super::harness::{ETCD, Host, INVENTORY};
 
 const FORGET: &str = "/usr/local/libexec/calico-mesos-install/forget-host";
 const BLOCKS: &str = "/calico/ipam/v2/assignment/ipv4/block";
@@ -53,12 +53,12 @@ fn add_block(host: &Host, owner: &str, network: &str, first: &[Option<usize>], h
 #[test]
 #[ignore = "needs root and etcd"]
 fn a_former_agent_loses_its_user_and_its_records() {
-    let mut host = member(&format!("{INVENTORY}{TLS}"));
+    let mut host = member(INVENTORY);
     host.write("etcd/users.write").unwrap();
     add_endpoint(&host, "a2", "e2", "192.168.0.64");
     add_block(&host, "a2", "192.168.0.64", &[Some(0)], &[None]);
     add_block(&host, "a1", "192.168.0.0", &[], &[]);
-    host.configure(&(without_a2() + TLS), |_| ());
+    host.configure(&without_a2(), |_| ());
     assert_eq!(host.read("etcd/former-agents.write").unwrap(), "a2 (10.0.0.12) endpoints=1 blocks=1");
 
     host.deletes = [DeletionKind::User, DeletionKind::Node].map(deletion).into();
@@ -78,7 +78,7 @@ fn a_former_agent_loses_its_user_and_its_records() {
 #[test]
 #[ignore = "needs root and etcd"]
 fn roles_that_a_former_agent_shares_are_kept() {
-    let mut host = member(&format!("{INVENTORY}{TLS}"));
+    let mut host = member(INVENTORY);
     host.write("etcd/users.write").unwrap();
     let put =
         |path: &str, body: Value| host.sh(&format!("curl -fsS -X PUT -d '{body}' {ETCD}/v2/auth/{path}"));
@@ -91,7 +91,7 @@ fn roles_that_a_former_agent_shares_are_kept() {
     let mut expected = host.records();
     assert!(expected.contains_key("role:site"), "{expected:?}");
 
-    host.configure(&(without_a2() + TLS), |_| ());
+    host.configure(&without_a2(), |_| ());
     host.deletes = vec![deletion(DeletionKind::User)];
     host.write("etcd/former-agents.write").unwrap();
     expected.retain(|name, _| name != "user:a2" && !name.starts_with("role:a2-"));

@@ -33,7 +33,7 @@ fn the_registry_of_a_single_master_is_kept_when_others_join() {
 #[ignore = "needs root"]
 fn a_master_restarts_once_for_a_new_role_of_marathon() {
     let host = Host::new("m1", &format!("{INVENTORY}marathon_options = {{ mesos_role = 'db' }}"));
-    let state = r#"{"frameworks":[{"name":"marathon","active":true,"role":"old","user":"root"}]}"#;
+    let state = r#"{"frameworks":[{"name":"marathon","active":true,"role":"old","user":"nobody"}]}"#;
     host.program(
         "systemctl",
         r#"[ "$1" = restart ] && sed -i s/old/db/ /run/master/state && echo "$2" >>/var/lib/restarts"#,

@@ -2,7 +2,7 @@
 
 use planner::plan::{Deletion, DeletionKind};
 
-use super::harness::{Host, INVENTORY, Outcome};
+use super::harness::{Host, INVENTORY, NO_TLS, Outcome};
 
 const POOLS: &str = "/calico/v1/ipam/v4/pool";
 const BLOCKS: &str = "/calico/ipam/v2/assignment/ipv4/block";
@@ -76,7 +76,7 @@ fn the_declared_pool_is_replaced_and_another_stays_with_its_blocks() {
 #[ignore = "needs root and etcd"]
 fn an_undeclared_pool_inside_the_new_one_is_deleted_only_from_a_restored_backup() {
     const OVERLAP: &str = "192.168.0.0/16 overlaps with the existing pool 192.168.10.0/24 (nat-outgoing)";
-    let mut host = agent("");
+    let mut host = agent(NO_TLS);
     let inner = add_pool(&host, "192.168.10.0/24");
     assert!(write_without_effect(&host, "calico-node/ip-pool.write").unwrap_err().contains(OVERLAP));
     assert!(guard(&host, "ip-pool").contains(OVERLAP));
@@ -95,13 +95,13 @@ fn an_undeclared_pool_inside_the_new_one_is_deleted_only_from_a_restored_backup(
 #[test]
 #[ignore = "needs root and etcd"]
 fn a_first_run_keeps_the_options_of_an_existing_pool() {
-    let mut host = Host::new("a1", INVENTORY);
+    let mut host = Host::new("a1", &format!("{INVENTORY}{NO_TLS}"));
     host.sh("rm /etc/sysconfig/calico");
     assert_eq!(pool_fact(&host), "", "etcd is not installed yet");
     host.start_etcd();
     add_pool(&host, "192.168.0.0/16");
     assert_eq!(pool_fact(&host), "the existing pool 192.168.0.0/16 would lose the option nat-outgoing");
-    host.configure(&format!("{INVENTORY}ip_pool_nat_outgoing = true"), |_| ());
+    host.configure(&format!("{INVENTORY}ip_pool_nat_outgoing = true{NO_TLS}"), |_| ());
     host.sh("rm /etc/sysconfig/calico");
     assert_eq!(pool_fact(&host), "none");
 }

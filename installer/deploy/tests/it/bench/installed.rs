@@ -3,16 +3,18 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
+use apps::volumes::Threat;
 use config::desired::DesiredHost;
 use config::render::{Templates, render_round};
 use data::Data;
 use deploy::host::memory::MemoryHost;
+use facts::Question;
 use model::HostPath;
 
 use super::Bench;
 
 impl Bench {
-    /// The hosts of an inventory as `apply` leaves them, and their desired states.
+    /// The hosts of an inventory as `apply` leaves them, without tasks or volumes, and their desired states.
     pub(crate) fn installed(inventory: &str) -> (Self, Vec<DesiredHost>) {
         Self::installed_from(inventory, &Data::built_in())
     }
@@ -33,8 +35,15 @@ impl Bench {
         });
         let desired = (bench.render)(&bench.cluster, &bench.cluster.ensembles).unwrap();
         for host in &desired {
-            bench.hosts.host(host.host.as_str()).host =
-                MemoryHost::settled(host, &bench.cluster.name, host.address);
+            let mut machine = bench.hosts.host(host.host.as_str());
+            machine.host = MemoryHost::settled(host, &bench.cluster.name, host.address);
+            let Question::Script(volumes) = Threat::questions(host).remove(0) else {
+                panic!("it is no script")
+            };
+            machine.lines.insert(volumes, "0".to_owned());
+            if host.units.iter().all(|unit| unit.role.as_str() != "mesos-master") {
+                machine.lines.insert("/state".to_owned(), r#"{"frameworks": []}"#.to_owned());
+            }
         }
         (bench, desired.into_iter().map(Arc::unwrap_or_clone).collect())
     }

@@ -35,6 +35,10 @@ name = \"demo\"
 release = \"lab\"
 containerizers = [\"mesos\"]
 
+# These hosts never get certificates, which would look like a cluster from before TLS.
+[tls]
+mode = \"generate\"
+
 [[hosts]]
 name = \"a\"
 address = \"10.0.0.1\"
@@ -446,6 +450,7 @@ pub(crate) fn desired(name: &str, files: &BTreeMap<u8, u8>, wanted: &[bool]) -> 
         holds_packages: true,
         scripts: Default::default(),
         keys: Vec::new(),
+        kept_settings: Vec::new(),
         mirrors: None,
         mirrored: BTreeSet::new(),
         data: vec!["/var/lib/zookeeper".parse().unwrap()],

@@ -9,18 +9,6 @@ use planner::plan::plan;
 
 const DROP_IN: &str = "/etc/systemd/system/docker.service.d/calico-mesos.conf";
 
-/// That file as release 0.3.0 wrote it for the first agent.
-const RELEASED: &str = "\
-# Written by calico-mesos-install: change the inventory, not this file.
-[Service]
-# The empty line takes away what the package says. Without `-H` Docker listens on its usual socket, also where there is no
-# docker.socket, or where the host's daemon.json has `hosts`.
-ExecStart=
-ExecStart=/usr/bin/dockerd --cluster-store=etcd://MEMBER:2379 --cluster-store-opt=kv.cacertfile=/etc/calico/tls/ca.pem \
---cluster-store-opt=kv.certfile=/etc/calico/tls/cert.pem --cluster-store-opt=kv.keyfile=/etc/calico/tls/key.pem \
---cluster-advertise=10.0.0.11:2376
-";
-
 /// The first agent of a cluster with TLS, whose masters have these names and addresses.
 fn agent(directory: &tempfile::TempDir, masters: &[(&str, u8)]) -> DesiredHost {
     let host = |(name, place): &(&str, u8)| {
@@ -68,28 +56,13 @@ fn docker_is_restarted_only_if_its_own_member_changes() {
 }
 
 #[test]
-fn an_update_of_the_tool_and_its_rollback_do_not_restart_docker() {
-    let now = agent(&tempfile::tempdir().unwrap(), &[("m1", 1), ("m2", 2), ("m3", 3)]);
-    let released = |member: &str| {
-        let mut agent = now.clone();
-        std::sync::Arc::make_mut(agent.files.get_mut(&path(DROP_IN)).unwrap()).content =
-            RELEASED.replace("MEMBER", member).into();
-        agent
-    };
-    assert!(!restarts_docker(&released(own_member(&now)), &now));
-    assert!(!restarts_docker(&now, &released(own_member(&now))));
-    assert!(restarts_docker(&released("other"), &now));
-}
-
-#[test]
-fn the_socket_options_wait_for_dockers_next_restart() {
-    let now = agent(&tempfile::tempdir().unwrap(), &[("m1", 1)]);
-    let mut released = now.clone();
-    let file = std::sync::Arc::make_mut(released.files.get_mut(&path(DROP_IN)).unwrap());
-    let is_older = |line: &&str| !line.starts_with("# socket:") && !line.contains("docker-socket-options");
-    let older: String = file.content.split_inclusive('\n').filter(is_older).collect();
-    file.content = older.replace(" $SOCKET_OPTIONS", "").into();
-    assert!(!restarts_docker(&released, &now) && !restarts_docker(&now, &released));
+fn the_hooks_for_libnetwork_wait_for_dockers_next_restart() {
+    let with = agent(&tempfile::tempdir().unwrap(), &[("m1", 1)]);
+    let mut without = with.clone();
+    let file = std::sync::Arc::make_mut(without.files.get_mut(&path(DROP_IN)).unwrap());
+    let lines = file.content.split_inclusive('\n').filter(|line| !line.contains("absent-driver"));
+    file.content = String::from_iter(lines).into();
+    assert!(!restarts_docker(&without, &with) && !restarts_docker(&with, &without));
 }
 
 #[test]

@@ -6,10 +6,8 @@ use planner::left_hosts::{Answers, LeftHosts};
 use super::replacing::Operator;
 use super::{Bench, INVENTORY};
 
-const TLS: &str = "tls.mode = 'generate'";
-
-fn without_a2(keys: &str) -> String {
-    INVENTORY.replace("{1..2}", "1").replace("{11..12}", "11") + keys
+fn without_a2() -> String {
+    INVENTORY.replace("{1..2}", "1").replace("{11..12}", "11")
 }
 
 /// Returns the refusals and the deletions, given etcd's users. Every probe of a2 succeeds.
@@ -35,10 +33,10 @@ fn decide(mut bench: Bench, users: &str, is_forced: bool) -> Vec<String> {
 #[test]
 fn a_live_node_keeps_its_access_to_etcd_unless_the_check_is_skipped() {
     let operator = Operator::new();
-    let plain = operator.run_of(0, INVENTORY.to_owned());
-    let secured = operator.run_of(0, format!("{INVENTORY}{TLS}")).saved();
-    let revoked = operator.run_of(0, without_a2(TLS)).saved();
-    let after = |earlier: &Bench| operator.run_of(0, without_a2(TLS)).after(earlier);
+    let secured = operator.run_of(0, INVENTORY.to_owned()).saved();
+    let plain = operator.run_of(0, format!("{INVENTORY}tls.mode = 'off'"));
+    let revoked = operator.run_of(0, without_a2()).saved();
+    let after = |earlier: &Bench| operator.run_of(0, without_a2()).after(earlier);
     for (earlier, users, cause) in [
         (&plain, "off", "etcd would require TLS"),
         (&secured, "m1 a1", "its certificate would be revoked"),
@@ -55,7 +53,7 @@ fn a_live_node_keeps_its_access_to_etcd_unless_the_check_is_skipped() {
     assert_eq!(decide(after(&secured), "m1 a1 a2?", true), both);
     assert_eq!(decide(after(&revoked), "m1 a1", true), both[1..]);
     let host = "{ name = 'a2', address = '10.0.0.12', roles = [] }";
-    let retiring = without_a2(TLS).replace(r#"["agent"] },"#, &format!("['agent'] }}, {host}"));
+    let retiring = without_a2().replace(r#"["agent"] },"#, &format!("['agent'] }}, {host}"));
     assert_eq!(decide(operator.run_of(0, retiring).after(&secured), "m1 a1", false), both);
 }
 
@@ -77,9 +75,9 @@ fn the_masters_do_not_lock_out_a_live_agent_outside_the_run() {
     let refusal = "a2 still runs (its agent responds on port 5051), but the masters would require a credential that \
          this run does not give it";
     let operator = Operator::new();
-    let run = |vars: &str| operator.run_of(0, format!("{INVENTORY}access.secrets = 'secrets.toml'\n{vars}"));
+    let run = |vars: &str| operator.run_of(0, format!("{INVENTORY}{vars}"));
     let accepting = || run("vars.mesos_authentication = 'accepted'");
-    let (plain, accepted) = (operator.run_of(0, INVENTORY.to_owned()), accepting().saved());
+    let (plain, accepted) = (run("access.secrets = false"), accepting().saved());
     let required = run("");
     assert_eq!(without_an_agent(&required, true), [""; 0], "the masters are new");
     assert_eq!(without_an_agent(&accepting().after(&plain), true), [""; 0]);

@@ -25,7 +25,7 @@ fn strict_mode_refuses_them_in_a_rollback_too() {
     for (masters, before, after, shown) in [
         (1, "", "marathon_zk_path = '/new'", "to /new:"),
         (1, "marathon_options.mesos_role = 'old'", "marathon_options.mesos_role = 'new'", "to new:"),
-        (1, "marathon_options.mesos_role = 'old'", "", "mesos_role, which the run would remove:"),
+        (1, "", "marathon_options.mesos_role = ''", "mesos_role, which the run would remove:"),
         (1, "", "zookeeper_log_dir = '/new'", "to /new:"),
         (1, "zookeeper_log_dir = '/old'", "", "to /var/lib/zookeeper:"),
         (1, "", "etcd_client_port = 2389", "to 2389:"),
@@ -48,13 +48,10 @@ fn strict_mode_refuses_them_in_a_rollback_too() {
 
 #[test]
 fn other_changes_of_the_same_files_pass() {
-    for after in [
-        "zookeeper_client_port = 2182",
-        "zookeeper_tick_time = 3000",
-        "marathon_options.mesos_role = 'first'",
-    ] {
+    for after in ["zookeeper_client_port = 2182", "zookeeper_tick_time = 3000"] {
         assert_eq!(finding(&changed(1, "", after)), None, "{after}");
     }
+    assert_eq!(finding(&changed(1, "marathon_options.mesos_role = ''", "")), None, "the first role");
 }
 
 #[test]

@@ -23,18 +23,18 @@ impl Operator {
 
     /// The run on a day, with further keys of `[tls]`; its drafts are not saved.
     pub(super) fn run(&self, day: i64, tls: &str) -> Bench {
-        self.run_with(day, &format!("[tls]\nmode = 'generate'\n{tls}"))
+        self.run_with(day, &format!("[tls]\n{tls}"))
     }
 
     /// A run with secrets only, which need not wait for keys.
     pub(super) fn without_tls(&self) -> Bench {
-        self.run_with(0, "")
+        self.run_with(0, "tls.mode = 'off'")
     }
 
     fn run_with(&self, day: i64, tables: &str) -> Bench {
         let hosts =
             INVENTORY.replace("\"m1\", address = \"10.0.0.1\"", "\"m{1..3}\", address = \"10.0.0.{1..3}\"");
-        self.run_of(day, format!("{hosts}access.secrets = 'secrets.toml'\n{tables}"))
+        self.run_of(day, format!("{hosts}{tables}"))
     }
 
     /// The run of any inventory in the folder.
@@ -277,7 +277,7 @@ fn a_host_that_returns_is_told_from_an_old_copy_of_the_directory() {
     old.iter().for_each(|(path, content)| fs_err::write(path, content).unwrap());
 
     let mut run = operator.run(0, "").after(&revoked);
-    assert!(run.of_check("tls-revocation", "m1").contains("removes certificates from the revocation list"));
+    assert!(run.of_check("tls-revocation", "m1").contains("of a2 would become valid again"));
     run.facts("a2").files.clear();
     assert!(run.of_check("tls-revocation", "m1").contains("of a2 becomes valid again"));
     fs_err::remove_file(file("a1.pem")).unwrap();

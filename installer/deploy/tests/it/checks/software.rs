@@ -69,6 +69,17 @@ fn a_provided_marathon_may_need_a_newer_mesos() {
 }
 
 #[test]
+fn an_old_firewalld_matters_only_with_a_new_ipset() {
+    let mut bench = Bench::new();
+    bench.facts("a1").packages.insert("firewalld".parse().unwrap(), installed("firewalld-0.9.11-1.noarch"));
+    for (version, is_reported) in [("7.1", false), ("7.11", true)] {
+        let package = installed(&format!("ipset-{version}-1.x86_64"));
+        bench.facts("a1").packages.insert("ipset".parse().unwrap(), package);
+        assert_eq!(bench.findings().contains("Update firewalld"), is_reported, "{version}");
+    }
+}
+
+#[test]
 fn what_others_installed_is_not_taken_back() {
     let mut bench = Bench::new();
     bench.facts("a1").packages.insert("mesos".parse().unwrap(), installed("mesos-1.11.0-1.x86_64"));

@@ -27,9 +27,9 @@ fn findings(settings: &str, source: Option<&str>) -> String {
 
 #[test]
 fn a_firewall_that_would_reject_a_hosts_source_address_is_refused() {
-    let (firewall, other) = ("access.firewall = 'nftables'", Some("198.51.100.7"));
-    let found = findings(firewall, other);
+    let other = Some("198.51.100.7");
+    let found = findings("", other);
     assert!(found.starts_with("fail source-address a2") && found.contains("m1 from 198.51.100.7"), "{found}");
-    assert_eq!(findings(firewall, None), "");
-    assert_eq!(findings("", other), "");
+    assert_eq!(findings("", None), "");
+    assert_eq!(findings("access.firewall = 'host'", other), "");
 }

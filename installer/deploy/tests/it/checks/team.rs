@@ -9,8 +9,8 @@ use planner::{checks, installed, plan};
 use super::Bench;
 use super::replacing::Operator;
 
-const SECRETS: &str = "access.secrets = 'secrets.toml'";
-const BOTH: &str = "access.secrets = 'secrets.toml'\ntls.mode = 'generate'";
+const SECRETS: &str = "tls.mode = 'off'";
+const BOTH: &str = "";
 
 /// A cluster with one host, which has the same name in all of them.
 fn inventory(name: &str, keys: &str) -> String {
@@ -103,7 +103,7 @@ fn clusters_that_share_a_directory_keep_working_and_can_part() {
         let text = fs_err::read_to_string(operator.file(file)).unwrap();
         fs_err::write(operator.file(file), text.replace("production, staging", name)).unwrap();
     }
-    assert_eq!(said("staging", "access.secrets = 'own.toml'", &staging), [""; 0]);
+    assert_eq!(said("staging", "access.secrets = 'own.toml'\ntls.mode = 'off'", &staging), [""; 0]);
     assert_eq!(said("production", SECRETS, &production), [""; 0]);
 }
 
@@ -217,4 +217,19 @@ fn a_deleted_host_returns_with_its_certificate_unless_a_host_got_the_revocation(
     operator.cluster("t", BOTH).saved().cluster.drafts.confirm_revocations();
     operator.cluster("t", BOTH).saved();
     assert_eq!(Vec::from_iter(with_agent().cluster.revoked_hosts.into_values()), ["a1"]);
+}
+
+#[test]
+fn a_ci_job_generates_secrets_and_a_ca_only_where_the_inventory_says() {
+    let operator = Operator::new();
+    let levels = |keys: &str| {
+        let mut run = operator.cluster("t", keys);
+        run.cluster.drafts.is_in_ci = true;
+        Vec::from_iter(run.problems_of("secrets").into_iter().map(|problem| problem[..4].to_owned()))
+    };
+    assert_eq!(levels(BOTH), ["fail", "fail"]);
+    assert_eq!(levels("access.secrets = 'secrets.toml'"), ["fail", "warn"]);
+    assert_eq!(levels("access.secrets = 'secrets.toml'\ntls.dir = 'tls'"), ["warn", "warn"]);
+    operator.cluster("t", BOTH).saved();
+    assert_eq!(levels(BOTH), [""; 0]);
 }

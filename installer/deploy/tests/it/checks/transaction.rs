@@ -32,8 +32,8 @@ fn what_the_hosts_repositories_are_to_bring_must_be_there() {
         INVENTORY.replace(r#"repo = "dist""#, &format!(r#"repo = "dist", provided = ["{name}"]"#))
     };
     let mut bench = Bench::with(&provided("docker"));
-    assert_eq!(asked(&bench, "a1")[0], ["docker"]);
-    assert!(asked(&bench, "m1")[0].is_empty(), "a master needs no Docker");
+    assert_eq!(asked(&bench, "a1")[0], ["nftables", "docker"]);
+    assert_eq!(asked(&bench, "m1")[0], ["nftables"], "a master needs no Docker");
     let found =
         findings(&mut bench, "a1", "No match for argument: docker\nError: Unable to find a match: docker\n");
     let expected = "exclude provided a1: `[packages] provided` lists docker, which is neither installed nor \
@@ -43,10 +43,10 @@ fn what_the_hosts_repositories_are_to_bring_must_be_there() {
 
     // A package with another name can take its place.
     let mut bench = Bench::with(&provided("docker-ce"));
-    assert_eq!(asked(&bench, "a1")[0], ["docker-ce"]);
+    assert_eq!(asked(&bench, "a1")[0], ["nftables", "docker-ce"]);
     assert!(!asked(&bench, "a1")[1].contains(&"docker".to_owned()));
     bench.facts("a1").packages.insert("docker-ce".parse().unwrap(), installed("docker-ce-20.10.24-3.x86_64"));
-    assert!(asked(&bench, "a1")[0].is_empty(), "it is there already");
+    assert_eq!(asked(&bench, "a1")[0], ["nftables"], "it is there already");
     assert_eq!(findings(&mut bench, "a1", YES), "");
 }
 
@@ -159,7 +159,7 @@ fn on_centos_7() -> Bench {
 
 #[test]
 fn centos_7_is_switched_to_its_archive_and_keeps_its_base_repository() {
-    use planner::checks::el7_archives::{CENTOS_ARCHIVE, EPEL_ARCHIVE, EPEL_RELEASE};
+    use planner::checks::el7_archives::{CENTOS_ARCHIVE, CENTOS_SECOND_ARCHIVE, EPEL_ARCHIVE, EPEL_RELEASE};
     let said = "Cannot find a valid baseurl for repo: base/7/x86_64\n\
                 Cannot retrieve metalink for repository: epel/x86_64. Please verify its path and try again\n\
                 Cannot find a valid baseurl for repo: extras/7/x86_64\n\
@@ -169,6 +169,7 @@ fn centos_7_is_switched_to_its_archive_and_keeps_its_base_repository() {
     let line =
         |words: &str| found.lines().find(|line| line.contains(words)).unwrap_or_else(|| panic!("{found}"));
     assert!(line("repositories `base`, `extras` do not respond").contains(CENTOS_ARCHIVE), "{found}");
+    assert!(line("`extras` do not respond").contains(CENTOS_SECOND_ARCHIVE), "{found}");
     assert!(line("`epel` does not respond").contains(EPEL_ARCHIVE), "{found}");
     assert!(line("`mesosphere` does not respond").contains("`enabled=0` under `[mesosphere]`"), "{found}");
     assert!(found.matches("enabled=0").count() == 1 && !found.contains("python3"), "{found}");
@@ -177,7 +178,7 @@ fn centos_7_is_switched_to_its_archive_and_keeps_its_base_repository() {
 
     let (manual, distribution) =
         (include_str!("../../../../../docs/hosts.md"), include_str!("../../../../../specs/distros/el7.toml"));
-    for command in [CENTOS_ARCHIVE, EPEL_RELEASE, EPEL_ARCHIVE] {
+    for command in [CENTOS_ARCHIVE, CENTOS_SECOND_ARCHIVE, EPEL_RELEASE, EPEL_ARCHIVE] {
         assert!(manual.contains(command) && distribution.contains(command), "{command}");
     }
 }

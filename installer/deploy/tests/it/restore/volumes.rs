@@ -1,15 +1,14 @@
 //! The persistent volumes of agents that a restore goes on without.
 
 use apps::api::Call;
-use apps::volumes::{self, Threat};
-use facts::Question;
+use apps::volumes;
 use serde_json::json;
 
 use super::{INVENTORY, Site};
 use crate::bench::Bench;
 
 /// Lets Marathon list these applications, each with a volume on a host.
-fn list(bench: &Bench, apps: &[(&str, &str)]) {
+pub(super) fn list(bench: &Bench, apps: &[(&str, &str)]) {
     let app = |(id, host): &(&str, &str)| json!({"id": id, "tasks": [{"host": host, "localVolumes": [{}]}]});
     let apps = json!({"apps": Vec::from_iter(apps.iter().map(app))});
     bench.hosts.host("m2").lines.insert(Call::apps().path, apps.to_string());
@@ -17,13 +16,8 @@ fn list(bench: &Bench, apps: &[(&str, &str)]) {
 
 /// A cluster whose backup knows these volumes, and whose agent does not answer.
 fn without_agent(saved: &[(&str, &str)]) -> Site {
-    let inventory = format!("{INVENTORY}\nvars.marathon_options.mesos_role = 'db'");
-    let mut site = Site::of(&inventory, |bench| list(bench, saved));
+    let mut site = Site::of(INVENTORY, |bench| list(bench, saved));
     site.bench.skip.remove(volumes::CHECK);
-    let Question::Script(script) = Threat::questions(&site.desired[0]).remove(0) else {
-        panic!("it is no script")
-    };
-    site.bench.hosts.all().for_each(|mut host| drop(host.lines.insert(script.clone(), "0".to_owned())));
     site.bench.hosts.host("a1").unreachable = true;
     site
 }
@@ -32,7 +26,7 @@ fn without_agent(saved: &[(&str, &str)]) -> Site {
 fn the_applications_of_an_agent_that_is_off_are_named_and_need_consent() {
     let mut site = without_agent(&[("/saved", "a1"), ("/elsewhere", "a2")]);
     list(&site.bench, &[("/newer", "a1")]);
-    let seen = "the host is powered off, so the tasks of /newer, /saved would restart on empty volumes";
+    let seen = "the host is powered off, so the tasks of /newer, /saved would lose their volumes";
     assert_eq!(site.refusal(&["a1"]), seen);
 
     site.bench.hosts.host("m2").lines.remove(&Call::apps().path);

@@ -1,4 +1,4 @@
-//! The operator's folder: the inventory that `init` prints, with its secrets and certificates.
+//! The operator's folder: an inventory with the defaults, and its secrets and certificates.
 
 use std::fmt::Write as _;
 use std::os::unix::fs::PermissionsExt as _;
@@ -12,8 +12,7 @@ use config::tls::{self, Access};
 use data::Data;
 use model::diagnostic::Source;
 
-/// A test of `init` compares this file with its output.
-const INIT: &str = include_str!("../../../../../inventory.example.toml");
+const HEAD: &str = "cluster = { name = 'demo', release = '0.28', containerizers = ['mesos', 'docker'] }\n";
 
 pub(crate) struct Site {
     directory: tempfile::TempDir,
@@ -34,14 +33,10 @@ impl Site {
         Self { certificates: Access::Read, ..site }
     }
 
-    /// The cluster of `init`'s inventory with other hosts, given by their numbers and roles.
+    /// The cluster with these hosts, given by their numbers and roles.
     pub(crate) fn cluster(&self, hosts: &[(usize, &[&str])]) -> Cluster {
         let has = |role: &str| hosts.iter().any(|(_, roles)| roles.contains(&role));
-        let mut text = INIT.split_once("\n[[hosts]]").unwrap().0.to_owned();
-        if !has("master") {
-            // The variable of a role that no host has would be a mistake.
-            text = text.replace("\nmarathon_options", "\n# marathon_options");
-        }
+        let mut text = HEAD.to_owned();
         if has("mesos-master") && !has("zookeeper") {
             text += "[external.zookeeper]\nservers = [\"zk.example.org:2181\"]\n";
         }

@@ -101,19 +101,25 @@ fn a_removed_agent_is_drained_and_cleaned_up_before_it_loses_its_user() {
         &["m4: move the tasks", "m4: stop and disable mesos-slave", stop, "m1: set etcd-users"],
     );
     assert_order(&begun, &[stop, "m4: remove /"]);
-    let all = ["mesos-slave.service", "calico-libnetwork.service", "calico.service", "docker.service"];
+    let all = [
+        "task-dns.path",
+        "mesos-slave.service",
+        "calico-libnetwork.service",
+        "calico.service",
+        "docker.service",
+    ];
     assert_eq!(cleaned(&mut life, 3), all);
 
     // This one keeps Docker, and its node was switched off by hand.
     let node = life.world.host(2).units.get_mut("calico.service").unwrap();
     (node.active, node.enabled) = ("inactive".to_owned(), "disabled".to_owned());
     life.apply(&[MASTER, AGENT, &["docker"]]);
-    assert_eq!(cleaned(&mut life, 2), all[..3]);
+    assert_eq!(cleaned(&mut life, 2), all[..4]);
 
     // Only its receipt says that the last agent ran its node in Docker.
     life.apply(&[MASTER, NONE, NONE]);
     assert_eq!(cleaned(&mut life, 1), all);
-    assert!(life.world.host(1).cleaned[2].1.contains("docker exec"));
+    assert!(life.world.host(1).cleaned[3].1.contains("docker exec"));
 }
 
 #[test]

@@ -4,7 +4,7 @@ use model::{HostPath, UnitName};
 use transport::Command;
 
 use super::{ON_DISK_SCRIPT, Remote, ScriptRecord};
-use config::shell::{ENTER, joined};
+use config::shell::{BLOCK, ENTER, joined};
 use facts::STATE_DIR;
 
 const SCRIPT: &str = include_str!("files.sh");
@@ -59,6 +59,6 @@ impl<'a> FileRecord<'a> {
 }
 
 fn command(run: &str, marks: &[UnitName]) -> Command {
-    Command::script(&joined([ENTER, ON_DISK_SCRIPT, SCRIPT]), [STATE_DIR, run])
+    Command::script(&joined([BLOCK, ENTER, ON_DISK_SCRIPT, SCRIPT]), [STATE_DIR, run])
         .args(marks.iter().map(UnitName::as_str))
 }

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Writes and removes files. Requires enter.sh and on_disk.sh.
+# Writes and removes files. Requires block.sh, enter.sh and on_disk.sh.
 # $1: the state directory, $2: the name of this run's backups, the rest: units that must restart, even if this run is interrupted.
 #
 # Standard input has records with tab-separated fields, each followed by SIZE bytes of content. BACKUP is 1 or 0.
@@ -131,11 +131,21 @@ has_block() {
     [ -n "$first" ] && [ -n "$last" ] && [ "$first" -lt "$last" ]
 }
 
+# Prints the block for the wanted lines in $1. A new one in /etc/hosts would hide the domain that `hostname -f` gives.
+new_block() {
+    others=$name full=''
+    [ -f "$name" ] || others=/dev/null
+    if [ "${path%/etc/hosts}" != "$path" ] && ! has_block; then
+        full=$(timeout 10 getent ahosts "$(uname -n)" | awk -v own="$(uname -n)." 'index($3, own) == 1 { print $3; exit }')
+    fi
+    block_lines "$path" "$others" "$1" "$full"
+}
+
 # Prints the file with the block whose lines are in $1, or without the block if $1 is empty. The block keeps its
 # place; a new one comes first, so that its names take precedence over those of the distribution.
 with_block() {
     if has_block; then head -n "$((first - 1))" "$name" || return; fi
-    if [ -n "$1" ]; then { echo "$begin" && cat "$1" && echo "$end"; } || return; fi
+    if [ -n "$1" ]; then { echo "$begin" && new_block "$1" && echo "$end"; } || return; fi
     if has_block; then
         tail -n "+$((last + 1))" "$name"
     elif [ -f "$name" ]; then

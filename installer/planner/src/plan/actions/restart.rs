@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::manual_step::quoted;
-use super::{ActionKind, ManualStep, Payload, Remote, Sign, await_healthy, start, start_containers};
+use super::{ActionKind, ManualStep, Noting, Payload, Remote, Sign, await_healthy, start};
 use config::desired::ManagedUnit;
 
 /// The maximum number of seconds that a leader stays stopped so that another member can be elected. An election takes
@@ -34,21 +34,15 @@ pub struct Restart {
     /// that socket's file when it exits.
     #[serde(skip)]
     pub with_socket: bool,
-    /// For Docker: the containers that the restart does not start again, apart from tasks. `None` starts none at all.
+    /// For Docker: which containers the restart starts again. `None` starts none at all.
     #[serde(skip)]
-    pub left_containers: Option<Vec<String>>,
+    pub containers: Option<Noting>,
 }
 
 impl Restart {
     /// Creates a restart that does not wait for the other members of an ensemble to be healthy.
     pub fn new(unit: UnitName) -> Self {
-        Self {
-            unit,
-            others: Payload::default(),
-            steps_down: false,
-            with_socket: false,
-            left_containers: None,
-        }
+        Self { unit, others: Payload::default(), steps_down: false, with_socket: false, containers: None }
     }
 
     /// The shell commands that wait until another member has become the leader; `None` unless `steps_down` is set.
@@ -91,8 +85,7 @@ impl ActionKind for Restart {
         let stop = r#"mkdir -p -- "$state/pending" && : >"$state/pending/$unit" && systemctl stop -- "$unit" || exit"#;
         let script = self.election().map(|pause| format!("{stop}\n{pause}\nstart"));
         let script = script.as_deref().or(self.with_socket.then_some(WITH_SOCKET));
-        let around = |others: &Vec<String>| start_containers::around(script.unwrap_or("start"), others);
-        let with_containers = self.left_containers.as_ref().map(around);
+        let with_containers = self.containers.as_ref().map(|it| it.around(script.unwrap_or("start")));
         start::invocation(&self.unit, &self.to_string(), with_containers.as_deref().or(script))
     }
 

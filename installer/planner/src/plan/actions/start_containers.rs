@@ -1,5 +1,6 @@
 //! The action that starts the containers which a restart of Docker has stopped.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use model::diagnostic::few;
@@ -15,7 +16,7 @@ use facts::STATE_DIR;
 
 const SCRIPT: &str = include_str!("containers.sh");
 
-/// The seconds for which a failed start is repeated.
+/// The seconds within which the containers must run.
 const TIMEOUT: u32 = 60;
 
 /// Ensures that the containers which a restart of Docker has stopped run again. The restart itself makes the first attempt.
@@ -27,16 +28,34 @@ pub struct StartContainers {
     pub containers: Vec<String>,
 }
 
-/// The commands that note the running containers, except tasks and those in `others`.
-pub(crate) fn noting(others: &[String]) -> String {
-    let others = Vec::from_iter(others.iter().map(|name| quoted(name)));
-    format!("{}note_containers {} || exit\n", joined([SCRIPT]), others.join(" "))
+/// What the plan knows about the containers that Docker's restart stops. The host notes all others, so a container that
+/// is newer than the plan is started too.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Noting {
+    /// Whether Docker has listed its containers for the plan. It must then do so again.
+    pub is_known: bool,
+    /// Whether `live-restore` keeps the containers running.
+    pub is_live: bool,
+    /// The containers that need not run again, apart from those with the names of tasks.
+    pub left: BTreeSet<String>,
+    /// The containers that a unit starts again.
+    pub units: BTreeMap<String, UnitName>,
 }
 
-/// Wraps the commands that restart Docker. They run in one command, so a killed run leaves no container stopped. One
-/// that does not start yet must not keep the host's other services down.
-pub(super) fn around(restart: &str, others: &[String]) -> String {
-    format!("{}({restart}\n)\nstatus=$?\nstart_containers\nexit $status", noting(others))
+impl Noting {
+    /// The commands that note the running containers. They exit if the restart would lose one.
+    pub(crate) fn commands(&self) -> String {
+        let Self { is_known, is_live, left, units } = self;
+        let names = left.iter().cloned().chain(units.iter().map(|(name, unit)| format!("{name}={unit}")));
+        let names = Vec::from_iter(names.map(|name| quoted(&name))).join(" ");
+        format!("{}note_containers {is_known} {is_live} {names} || exit\n", joined([SCRIPT]))
+    }
+
+    /// Wraps the commands that restart Docker. They run in one command, so a killed run leaves no container stopped.
+    /// One that does not start yet must not keep the host's other services down.
+    pub(super) fn around(&self, restart: &str) -> String {
+        format!("{}({restart}\n)\nstatus=$?\nstart_containers\nexit $status", self.commands())
+    }
 }
 
 impl fmt::Display for StartContainers {

@@ -1,7 +1,8 @@
 # shellcheck shell=sh
 # Stops and disables a unit, even if its file no longer exists. $1: the state directory, $2: the unit, $3: its cleanup script,
-# $4: a command to try first.
+# $4: a command to try first, whose status 77 keeps the unit running.
 (eval "${4-}") </dev/null
+[ $? != 77 ] || exit 1
 systemctl stop -- "$2" || exit
 # Otherwise the next run would undo the drain that has stopped the unit.
 for record in "$1"/unfinished/stopped-*.json; do

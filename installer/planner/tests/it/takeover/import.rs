@@ -65,6 +65,11 @@ fn dockers_proxy_and_bridge_address_are_kept() {
     let text = with_settings(Program::Docker, [("$NO_PROXY", "localhost"), ("bip", "172.17.42.1/16")]);
     assert!(text.contains(r#"NO_PROXY = "localhost""#) && text.contains("--bip=172.17.42.1/16"), "{text}");
     assert!(!text.contains("cannot express"), "{text}");
+    for (address, is_option) in [("172.31.0.1/24", false), ("172.31.0.7/24", true)] {
+        let text = with_settings(Program::Docker, [("label", "a=b"), ("bip", address)]);
+        assert!(text.contains(r#"docker_bridge_network = "172.31.0.0/24""#), "{text}");
+        assert_eq!(text.contains("--bip"), is_option, "{text}");
+    }
 }
 
 #[test]

@@ -28,7 +28,10 @@ fn planned_on<T>(
     change: fn(&mut Facts),
     inspect: impl Fn(&Input<'_>) -> T,
 ) -> T {
-    let (text, data) = (edited(&INVENTORY, edits), Data::built_in());
+    let (mut text, data) = (edited(&INVENTORY, edits), Data::built_in());
+    if edits.contains(&SECRETS) {
+        text = text.replace("secrets = false", "#");
+    }
     let (mut cluster, _) = testkit::fixtures::resolve(&text, &data);
     let mut desired = testkit::fixtures::rendered(&text, &data).unwrap();
     if edits.contains(&SECRETS) {
@@ -87,7 +90,7 @@ fn add_file(facts: &mut Facts, path: &str, text: &str) {
 /// With this edit, the cluster has secrets, and so Marathon has its own principal.
 const SECRETS: (&str, &str) = ("marathon_options.mesos_authentication_principal", "#");
 
-const NOBODY: (&str, &str) = ("[vars]", "[vars]\nmarathon_options.mesos_user = \"nobody\"");
+const NOBODY: (&str, &str) = ("marathon_options.mesos_user", "#");
 
 #[test]
 fn the_imported_inventory_loses_nothing() {
@@ -388,6 +391,6 @@ fn the_sites_docker_restarts_only_if_a_setting_changes() {
         })
     };
     assert_eq!(restarts(&[]), 0);
-    assert_eq!(restarts(&[("[vars]", "[vars]\ndocker_log_max_size = \"10m\"")]), 3);
+    assert_eq!(restarts(&[("docker_log_max_size", "#")]), 3);
     assert_eq!(restarts(&[("[vars]", "[vars]\ndocker_config.debug = true")]), 3);
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::keeping_tasks;
 use crate::emergencies::Procedure;
-use crate::harness::{DEFAULT_MASTER, Lab};
+use crate::harness::Lab;
 
 const MASTERS: [&str; 3] = ["master-1", "master-2", "master-3"];
 
@@ -67,7 +67,7 @@ pub(super) fn restore_on_another_master(lab: &mut Lab) {
     for (old, new) in [("master-1", "master-2"), ("master-2", "master-1")] {
         lab.run("backup", &["--out", file.as_str()]).exit(0);
         lab.set_roles(old, &[]);
-        lab.set_roles(new, &DEFAULT_MASTER);
+        lab.set_roles(new, &["master"]);
         let refused = lab.run("restore", &[file.as_str(), "--yes", "--limit", "@master,@agent"]).exit(4);
         assert!(refused.to_string().contains("etcd is still running at"), "{refused}");
         lab.run("restore", &[file.as_str(), "--yes"]).exit(0);

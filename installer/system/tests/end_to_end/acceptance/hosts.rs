@@ -1,19 +1,15 @@
 //! Hosts are installed, added, removed and reset.
 
 use super::keeping_tasks;
-use crate::harness::{DEFAULT_AGENT, Lab};
+use crate::harness::Lab;
 
 const FURTHER_MASTERS: [&str; 2] = ["master-2", "master-3"];
 
 pub(super) fn first_apply(lab: &mut Lab) {
     lab.remove_hosts(&FURTHER_MASTERS);
-    lab.set_roles("agent-1", &[&DEFAULT_AGENT[..], &["marathon-lb"]].concat());
+    lab.set_roles("agent-1", &["agent", "marathon-lb"]);
     // Either agent can just take all tasks, whatever machine the lab is on.
     lab.set("vars", "mesos_agent_resources", toml::toml! { cpus = 3 mem = 8192 });
-    lab.assert_differs_from_init_by(&[
-        "vars.mesos_agent_resources.cpus = 3",
-        "vars.mesos_agent_resources.mem = 8192",
-    ]);
     assert_eq!(lab.apply().exit(0).totals(), [3, 0, 0, 0, 0]);
 }
 
@@ -25,10 +21,10 @@ pub(super) fn add_masters(lab: &mut Lab) {
     let mut hosts = lab.inventory["hosts"].as_array().unwrap().clone();
     for (name, place) in FURTHER_MASTERS.into_iter().zip(102..) {
         let address = lab.address(place);
-        hosts.push(toml::toml! { name = name address = address roles = ["master", "state-copy"] }.into());
+        hosts.push(toml::toml! { name = name address = address roles = ["master"] }.into());
     }
     lab.set_hosts(hosts);
-    lab.set_roles("agent-1", &DEFAULT_AGENT);
+    lab.set_roles("agent-1", &["agent"]);
     keeping_tasks(lab, || drop(lab.apply().exit(0)));
 }
 

@@ -1,4 +1,4 @@
-//! The acceptance run: the cluster of `init`'s inventory meets ordinary events, with the shop and samples on it.
+//! The acceptance run: a cluster with the defaults meets ordinary events, with the shop and samples on it.
 //!
 //! `scripts/test-real` runs it with the real programs, and shows the row that it prints for each step. Other tests share the steps
 //! that are visible to the crate, which need only the tasks of `launch_workload`.
@@ -68,7 +68,7 @@ const STEPS: &[Step] = &[
 #[test]
 #[ignore = "it is for the real programs: scripts/test-real runs it"]
 fn the_default_cluster_survives_ordinary_events() {
-    let mut lab = Lab::with_defaults("acceptance", 3, 2);
+    let mut lab = Lab::up("acceptance", 3, 2);
     for (index, (name, step)) in STEPS.iter().enumerate() {
         let step_with_shop = || {
             favour_agents(&lab);

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::emergencies::Procedure;
-use crate::harness::{DEFAULT_AGENT, Lab};
+use crate::harness::Lab;
 use crate::workload::ask_marathon;
 use testkit::eventually::{LIMIT, eventually, so};
 
@@ -22,9 +22,6 @@ pub(super) fn open(lab: &mut Lab) {
     let others = lab.tasks().len();
     let file = example.join("apps.json");
     let file = file.to_str().unwrap();
-    let first =
-        fs_err::read_to_string(file).unwrap().replace(r#""INITIALIZE": "no""#, r#""INITIALIZE": "yes""#);
-    lab.launch_file(&serde_json::from_str(&first).unwrap()).exit(0);
     lab.apps("launch", &["--file", file]).exit(0);
     lab.await_tasks(others + TASKS);
     let again = lab.apps("launch", &["--file", file, "--dry-run"]).exit(0);
@@ -80,7 +77,7 @@ pub(super) fn lose_power(lab: &mut Lab) {
 pub(super) fn close(lab: &mut Lab) {
     lab.set_roles("agent-2", &[]);
     lab.run("plan", &[]).exit(4).assert_check("volumes", "agent-2", &["of /shop/db", "would be left behind"]);
-    lab.set_roles("agent-2", &DEFAULT_AGENT);
+    lab.set_roles("agent-2", &["agent"]);
     let tasks = lab.tasks().len();
     lab.apps("remove", &[&APPS[..], &["--yes"]].concat()).exit(0);
     lab.await_tasks(tasks - TASKS);

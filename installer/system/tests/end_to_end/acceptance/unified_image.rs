@@ -51,9 +51,9 @@ impl Drop for Server {
     }
 }
 
-/// Installs the inventory of `init` with the page's changes. Marathon is left out, since it cannot request such tasks.
+/// Installs the lab's inventory with the page's changes. Marathon is left out, since it cannot request such tasks.
 fn cluster(page: &Page) -> Lab {
-    let mut lab = Lab::with_defaults("unified-image", 1, 2).without_marathon();
+    let mut lab = Lab::up("unified-image", 1, 2).without_marathon();
     let block = page.blocks.iter().find(|block| block.kind == "toml").unwrap();
     let changes: toml::Table = block.text.parse().unwrap();
     for (table, keys) in &changes {
@@ -61,7 +61,6 @@ fn cluster(page: &Page) -> Lab {
             lab.set(table, key, value.clone());
         }
     }
-    lab.set("access", "from", vec![lab.address(1)]);
     lab.apply().exit(0);
     lab
 }

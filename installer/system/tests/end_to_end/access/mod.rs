@@ -1,4 +1,4 @@
-//! With `init`'s inventory, only the declared clients reach the cluster. This machine is the operator.
+//! By default, only the declared clients reach the cluster. This machine is the operator.
 
 mod sockets;
 
@@ -18,15 +18,17 @@ const TASKS: usize = 4;
 #[test]
 fn a_new_cluster_is_closed_to_strangers() {
     let masters = if system::packages::release() == "lab" { 1 } else { 3 };
-    let mut lab = Lab::with_defaults("access", masters, 3);
+    let mut lab = Lab::up("access", masters, 3);
     lab.set_roles(STRANGER, &[]);
-    lab.set_roles("agent-2", &["agent", "task-dns", "task-logs", "task-address-hook", "marathon-lb"]);
-    lab.set("access", "from", vec![lab.address(1)]);
+    lab.set_roles("agent-2", &["agent", "marathon-lb"]);
     lab.take_steps(&[
         ("install", install),
         ("all sockets", sockets::match_the_table),
         ("the masters' endpoints", endpoints_need_a_credential),
         ("secrets in files", no_user_reads_secrets),
+        ("secrets in arguments", no_user_reads_a_docker_tasks_environment),
+        ("users of a master", only_root_reaches_the_masters_services),
+        ("executors", only_executors_are_closed),
         ("a lost table", a_lost_table_returns),
         ("a host joins and leaves", a_host_joins_and_leaves),
         ("off and on", switching_disturbs_nothing),
@@ -103,13 +105,67 @@ fn a_lost_table_returns(lab: &mut Lab) {
         lab.on("master-1", &format!("systemctl {verb} nftables"));
         assert!(has_table(lab, "master-1"), "{verb}");
     }
-    lab.on("master-1", &format!("nft delete {TABLE}"));
+    let signal = |name: &str| {
+        for host in ["master-1", "agent-1"] {
+            lab.on(host, &format!("systemctl kill -s {name} cluster-firewall"));
+        }
+    };
+    signal("STOP");
+    lab.on("master-1", "nft flush ruleset");
     lab.on("agent-1", "nft flush chain inet calico-mesos-install output");
     let run = lab.run("verify", &[]).exit(1);
     run.assert_check("firewall", "agent-2", &["master-1:2380 is open to this host"]);
     run.assert_check("firewall", "agent-1", &["master-1:2181 is open to this host's users"]);
-    assert_eq!(lab.apply().exit(0).totals()[0], 2);
-    assert!(has_table(lab, "master-1"));
+    signal("CONT");
+    for host in ["master-1", "agent-1"] {
+        lab.eventually_on(
+            host,
+            "the table",
+            "nft list chain inet calico-mesos-install output | grep local_users",
+        );
+    }
+}
+
+fn no_user_reads_a_docker_tasks_environment(lab: &mut Lab) {
+    let on_agents = |script: &str| ["agent-1", "agent-2"].map(|agent| lab.on(agent, script)).concat();
+    assert!(on_agents("docker ps -q | xargs docker inspect -f '{{.Config.Env}}'").contains(PASSWORD));
+    let commands = on_agents("ps -eww -o args");
+    assert!(commands.contains("--name mesos-") && !commands.contains(PASSWORD), "{commands}");
+}
+
+fn only_root_reaches_the_masters_services(lab: &mut Lab) {
+    let own = lab.address(101);
+    for (address, port) in
+        [("127.0.0.1", 2181), (&own, 2181), (&own, 5050), (&own, 5053), (&lab.address(102), 5051)]
+    {
+        let reaches = |user| {
+            lab.try_on("master-1", &format!("runuser -u {user} -- bash -c ': </dev/tcp/{address}/{port}'")).0
+                == 0
+        };
+        assert_eq!(["root", "nobody"].map(reaches), [true, false], "{address}:{port}");
+    }
+}
+
+/// Mesos' stub has no executors, so a process takes the name of one.
+fn only_executors_are_closed(lab: &mut Lab) {
+    for (name, port) in [("site", 20001), ("mesos-executor", 20002)] {
+        let program = format!(
+            r#"import signal, socket; open("/proc/self/comm", "w").write("{name}"); s = socket.create_server(("", {port})); signal.pause()"#
+        );
+        lab.on("agent-1", &format!("systemd-run -q --unit=listener-{port} python3 -c '{program}'"));
+        lab.eventually_on("agent-1", "the listener", &format!(": </dev/tcp/{}/{port}", lab.address(102)));
+    }
+    let connect = |port: &str| format!(": </dev/tcp/{}/{port}", lab.address(102));
+    let ports = lab.on(
+        "agent-1",
+        r#"ss -Hltnp | awk '/"mesos-(executor|docker-ex)"/ { sub(".*:", "", $4); print $4 }'"#,
+    );
+    assert!(ports.contains("20002"), "{ports}");
+    for port in ports.lines() {
+        lab.eventually_on(STRANGER, "a closed port", &format!("! bash -c '{}'", connect(port)));
+    }
+    lab.on(STRANGER, &connect("20001"));
+    lab.on("agent-1", "systemctl stop listener-20001 listener-20002");
 }
 
 fn a_host_joins_and_leaves(lab: &mut Lab) {

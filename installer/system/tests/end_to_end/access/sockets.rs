@@ -9,7 +9,7 @@ use crate::harness::{Lab, text};
 const CONNECT: &str = include_str!("connect.py");
 const NOBODY: u32 = 65534;
 
-/// Prints the protocol and local address of each listener, except for executors, whose ports the manual lists as a limit.
+/// Prints the protocol and local address of each listener, except for executors, which have a step of their own.
 /// It also lifts the rate limit of ICMP, so that every rejection arrives.
 const LISTENERS: &str = r#"echo 0 >/proc/sys/net/ipv4/icmp_ratemask
 ss -Hlntup | while read -r protocol _ _ _ address _ users; do

@@ -1,4 +1,4 @@
-//! Calico's node, calicoctl and the plugin for Mesos, on agents without Docker and with TLS; and what the roles make of
+//! Calico's node, calicoctl and the plugin for Mesos, on agents without Docker; and what the roles make of
 //! their behaviour. Docker's driver and the policy are in `network`.
 
 use serde_json::{Value, json};
@@ -11,9 +11,7 @@ const NODE: &str = "/usr/local/libexec/calico-mesos-install/in-node";
 
 #[test]
 fn calico() {
-    let mut lab = Lab::up("contract-calico", 1, 2).without_marathon();
-    lab.set("cluster", "containerizers", vec!["mesos"]);
-    lab.set("tls", "mode", "generate");
+    let mut lab = Lab::up("contract-calico", 1, 2).without_marathon().without_docker();
     lab.set("vars", "ip_pool_nat_outgoing", true);
     let hosts = lab.inventory["hosts"].as_array().unwrap().clone();
     lab.set_hosts(hosts[..2].to_vec());
@@ -172,7 +170,8 @@ fn felix_writes_its_rules_with_legacy_iptables(lab: &Lab) {
     }
     lab.on("agent-1", "iptables-legacy -t nat -S POSTROUTING | grep 'felix-masq-ipam-pools .* MASQUERADE'");
     lab.on("agent-1", &format!("{NODE} ipset list -name | grep -x felix-all-ipam-pools"));
-    lab.on("agent-1", "! nft list ruleset | grep -e felix -e cali");
+    let foreign = "nft list ruleset | sed '/^table inet calico-mesos-install /,/^}/d'";
+    lab.on("agent-1", &format!("! {foreign} | grep -e felix -e cali"));
 }
 
 fn allowed_connections_meet_the_policy_of_forward(lab: &Lab, other: &str) {

@@ -10,10 +10,8 @@ const CREDENTIALS: &str = "/etc/calico-mesos-install/credentials/marathon";
 
 #[test]
 fn marathon() {
-    let mut lab = Lab::up("contract-marathon", 1, 1);
+    let mut lab = Lab::up("contract-marathon", 1, 1).without_docker();
     lab.set_roles("agent-1", &["agent", "marathon"]);
-    lab.set("cluster", "containerizers", vec!["mesos"]);
-    lab.set("access", "secrets", "secrets.toml");
     // Long enough to see a lost task.
     lab.set("vars", "marathon_options", toml::toml! { task_lost_expunge_gc = 75000 });
     lab.apply().exit(0);

@@ -87,5 +87,6 @@ fn an_application_is_dropped_while_its_first_task_has_no_address(lab: &Lab) {
 
 fn it_routes_by_the_id_of_an_application(lab: &Lab) {
     let ask = format!("curl -sSf -H 'X-Marathon-App-Id: /listed' http://{}:9091", lab.address(103));
-    assert_eq!(lab.on("master-1", &ask), "running");
+    // No other host is admitted to this port.
+    assert_eq!(lab.on("agent-2", &ask), "running");
 }

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::harness::Lab;
+use crate::workload::ask_marathon;
 use testkit::eventually::{LIMIT, eventually};
 
 /// Records the calls of the network module, and passes them on.
@@ -21,11 +22,9 @@ tar -ch --hard-dereference /bin/sh $({ ldd /bin/sh; ldd /bin/sleep; } | grep -o 
 #[test]
 fn mesos_and_net_modules() {
     let mut lab = Lab::up("contract-mesos", 1, 1);
-    lab.set("cluster", "containerizers", vec!["mesos", "docker"]);
-    lab.set("vars", "marathon_options", toml::toml! { mesos_role = "db" });
     lab.set("vars", "task_log_megabytes", 1);
     // The role `task-address-hook` would hide which addresses Mesos reports by itself.
-    lab.set_roles("agent-1", &["agent", "task-dns", "task-logs"]);
+    lab.set("vars", "task_address_hook", false);
     lab.apply().exit(0);
     lab.on("agent-1", PLUGIN);
 
@@ -95,8 +94,7 @@ fn a_failure_has_only_the_exit_status(lab: &Lab) {
         fs_err::write(lab.path("app.json"), app.to_string()).unwrap();
         lab.apps("launch", &["--file", lab.path("app.json").as_str(), "--no-wait"]).exit(0);
         let failure = eventually("a failure", LIMIT, || {
-            let shown: Value =
-                serde_json::from_str(&lab.http("master-1", 8080, &format!("/v2/apps{id}"))).unwrap();
+            let shown = lab.marathon(&format!("/v2/apps{id}"));
             shown["app"].get("lastTaskFailure").cloned().ok_or(shown)
         });
         assert_eq!(failure["message"], message);
@@ -163,6 +161,7 @@ fn only_old_logs_of_mesos_are_deleted(lab: &Lab) {
 
 /// Mesos 0.28 has no setting for the three seconds.
 fn a_killed_task_gets_ten_seconds_in_docker_and_three_otherwise(lab: &Lab) {
+    lab.on("agent-1", "chown nobody /srv");
     let volumes = json!([{"containerPath": "/srv", "hostPath": "/srv", "mode": "RW"}]);
     let docker = json!({"type": "DOCKER", "docker": {"image": "task:1"}, "volumes": volumes});
     for (name, container, flushes) in [("slow-docker", docker, true), ("slow", Value::Null, false)] {
@@ -180,7 +179,7 @@ fn a_killed_task_gets_ten_seconds_in_docker_and_three_otherwise(lab: &Lab) {
 
 fn output_is_rotated_also_after_a_restart_of_the_agent(lab: &Lab) {
     let cmd = "until [ -e /run/write ]; do sleep 0.1; done; seq 1000000 >/dev/stdout; exec sleep 3600";
-    launch(lab, "verbose", json!({"cmd": cmd, "user": "nobody"}));
+    launch(lab, "verbose", json!({"cmd": cmd}));
     restart_agent(lab);
     let sandbox = "cd $(ls -d /var/lib/mesos/slaves/*/frameworks/*/executors/verbose.*/runs/*-*)";
     lab.eventually_on(
@@ -216,7 +215,7 @@ fn the_garbage_collector_spares_the_volumes_of_an_earlier_id(lab: &Lab) {
     lab.on("agent-1", "echo 2secs >/etc/mesos-slave/gc_delay && rm /var/lib/mesos/meta/slaves/latest");
     restart_agent(lab);
     lab.eventually_on("agent-1", "the garbage collection", &format!("! test -e /var/lib/mesos/slaves/{old}"));
-    assert_eq!(lab.on("agent-1", "cat /var/lib/mesos/volumes/roles/db/*/table"), "rows");
+    assert_eq!(lab.on("agent-1", "cat /var/lib/mesos/volumes/roles/marathon/*/table"), "rows");
     assert_eq!(lab.on("agent-1", &format!("docker ps -qf name=mesos-{old}")), "");
 }
 
@@ -227,8 +226,8 @@ fn launch(lab: &Lab, name: &str, mut app: Value) -> String {
     for (key, value) in common.as_object().unwrap() {
         app.as_object_mut().unwrap().entry(key).or_insert(value.clone());
     }
-    let url = format!("http://{}:8080/v2/apps/{name}", lab.address(101));
-    lab.on("master-1", &format!("curl -sSf -X PUT -H 'Content-Type: application/json' -d '{app}' {url}"));
+    let request = ask_marathon(&format!("/v2/apps/{name}"));
+    lab.on("master-1", &format!("{request} -X PUT -H 'Content-Type: application/json' -d '{app}'"));
     eventually(&format!("the task {name} to run"), LIMIT, || {
         let task = task(lab, name).unwrap_or_default();
         let running =
@@ -240,10 +239,7 @@ fn launch(lab: &Lab, name: &str, mut app: Value) -> String {
 }
 
 fn remove(lab: &Lab, name: &str) {
-    lab.on(
-        "master-1",
-        &format!("curl -sSf -X DELETE http://{}:8080/v2/apps/{name}?force=true", lab.address(101)),
-    );
+    lab.on("master-1", &ask_marathon(&format!("/v2/apps/{name}?force=true -X DELETE")));
     eventually(&format!("the task {name} to end"), LIMIT, || task(lab, name).map_or(Ok(()), Err));
 }
 

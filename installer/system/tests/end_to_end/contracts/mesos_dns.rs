@@ -40,8 +40,8 @@ fn it_answers_before_it_knows_any_name(lab: &Lab) {
     assert_eq!(leader()[0]["ip"], lab.address(101));
     let file = "/etc/mesos-dns/config.json";
     let restart = "systemctl restart mesos-dns";
-    // Without ZooKeeper it asks the listed masters, here at a closed port.
-    lab.on("master-1", &format!(r#"sed -i.right '/"zk"/d; s/:5050"/:1"/' {file}; {restart}"#));
+    // It asks the listed masters, here at a closed port.
+    lab.on("master-1", &format!(r#"sed -i.right 's/:5053"/:1"/' {file}; {restart}"#));
     let ask = |path: &str| format!("curl -sSf http://{}:8123/v1/{path}", lab.address(101));
     lab.eventually_on("master-1", "its version", &format!("{} | grep Mesos-DNS", ask("version")));
     assert_eq!(leader()[0]["ip"], "");

@@ -91,7 +91,7 @@ fn copy_the_example() -> Machine {
 
 /// Gives a cluster the lab's host, and follows the page.
 fn set_up<'a>(operator: &'a Machine, cluster: &'a str, lab: &Lab, ssh: &serde_json::Value) -> Ci<'a> {
-    let host = json!({"name": HOST, "address": lab.address(101), "roles": ["master", "state-copy", "agent"], "ssh": ssh});
+    let host = json!({"name": HOST, "address": lab.address(101), "roles": ["master", "agent"], "ssh": ssh});
     fs_err::write(operator.path(&format!("{cluster}/hosts.json")), json!({"hosts": [host]}).to_string())
         .unwrap();
     let random = |name: &str| (name.to_owned(), on(operator, "openssl rand -hex 24").trim().to_owned());

@@ -1,4 +1,4 @@
-//! The role `task-address-hook`, on a cluster with `init`'s inventory and the image `busybox`.
+//! The role `task-address-hook`, on a cluster with the image `busybox`.
 
 use serde_json::{Value, json};
 

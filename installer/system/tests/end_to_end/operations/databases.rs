@@ -1,4 +1,4 @@
-//! The shop's databases, which refuse to start on an empty volume. The cluster has `init`'s inventory and one agent.
+//! The shop's databases, which do not start on replacement volumes. The cluster has one agent.
 
 use serde_json::{Value, json};
 
@@ -7,35 +7,45 @@ use testkit::eventually::{LIMIT, eventually, so};
 
 const DB: &str = "/shop/db";
 const LEDGER: &str = "/shop/ledger";
+const CACHE: &str = "/shop/cache";
 
 /// Prints the data directory of each replica of `DB`, through its process.
 const DB_DATA: &str = "pgrep -f '^python3 -c import http.server as h, os' | sed 's|.*|/proc/&/cwd|'";
 const IN_LEDGER: &str = "docker exec $(docker ps -qf name=mesos-) busybox";
 
 pub(super) fn wait_for_their_data(lab: &Lab) {
-    initialize(lab, &[database(DB, 1), database(LEDGER, 1)]);
+    lab.launch_file(&json!([database(DB, 1), database(LEDGER, 1), cache()])).exit(0);
     lab.on("agent-1", &format!("touch $({DB_DATA})/order-1 && {IN_LEDGER} touch /data/order-1"));
 
     // The agent returns with a new ID, as after a long absence.
     lab.on("agent-1", "rm /var/lib/mesos/meta/slaves/latest && systemctl restart mesos-slave");
-    await_refusal(lab, DB);
-    await_refusal(lab, LEDGER);
+    for volume in ["shop_db#", "shop_ledger#"] {
+        let denial = format!("journalctl -b | grep -q 'empty volume {volume}.* waits for its data'");
+        lab.eventually_on("agent-1", "a denied start", &denial);
+    }
+    eventually("the cache to run on its replacement volume", LIMIT, || {
+        let listed = json!(lab.apps("list", &[CACHE]).events).to_string();
+        so(listed.contains(r#""condition":"replaced""#), listed)
+    });
+    let status = lab.run("status", &[]).exit(1);
+    for app in [DB, LEDGER] {
+        let waits = format!("{app} waits for the task's data in /var/lib/mesos/volumes/roles/marathon/");
+        status.assert_check("volumes-in-use", "agent-1", &[&waits, &format!("apps recover INVENTORY {app}")]);
+    }
+    assert_eq!(lab.on("agent-1", DB_DATA), "");
 
     lab.apps("recover", &[LEDGER, "--yes"]).exit(0);
     lab.eventually_on("agent-1", "the recovered order", &format!("{IN_LEDGER} test -e /data/order-1"));
 
-    lab.apps("recover", &[DB, "--release", "--yes"]).exit(0);
-    assert_eq!(lab.on("agent-1", DB_DATA), "", "a release does not initialize the replacement volume");
-    initialize(lab, &[database(DB, 1)]);
-    assert_eq!(files_of_replicas(lab), ".initialized");
+    for app in [DB, CACHE] {
+        lab.apps("recover", &[app, "--release", "--yes"]).exit(0);
+    }
+    lab.eventually_on("agent-1", "the released database", &format!("{DB_DATA} | grep -q ."));
+    assert_eq!(files_of_replicas(lab), "");
 
     lab.on("agent-1", &format!("touch $({DB_DATA})/order-2"));
-    initialize(lab, &[database(DB, 2)]);
-    assert_eq!(
-        files_of_replicas(lab),
-        ".initialized .initialized order-2",
-        "the first replica keeps its data"
-    );
+    lab.launch_file(&database(DB, 2)).exit(0);
+    assert_eq!(files_of_replicas(lab), "order-2", "the first replica keeps its data");
 
     lab.apps("remove", &["/shop"]).exit(0);
     lab.await_tasks(0);
@@ -60,21 +70,11 @@ fn database(id: &str, instances: usize) -> Value {
     app
 }
 
-/// The two launches of docs/volumes.md.
-fn initialize(lab: &Lab, apps: &[Value]) {
-    let file = lab.path("databases.json");
-    let mut permitted = apps.to_vec();
-    permitted.iter_mut().for_each(|app| app["env"]["INITIALIZE"] = json!("yes"));
-    fs_err::write(&file, json!(permitted).to_string()).unwrap();
-    lab.apps("launch", &["--file", file.as_str(), "--force"]).exit(0);
-    lab.launch_file(&json!(apps)).exit(0);
-}
-
-fn await_refusal(lab: &Lab, id: &str) {
-    eventually(&format!("{id} to refuse its replacement volume"), LIMIT, || {
-        let output = json!(lab.apps("logs", &[id]).events).to_string();
-        so(output.contains("The volume is empty"), output)
-    });
+/// An application that does not wait for its data.
+fn cache() -> Value {
+    let volume = json!({"containerPath": "data", "mode": "RW", "persistent": {"size": 10}});
+    json!({"id": CACHE, "cmd": "exec sleep 360004", "cpus": 0.02, "mem": 32,
+        "residency": {"taskLostBehavior": "RELAUNCH_AFTER_TIMEOUT"}, "container": {"type": "MESOS", "volumes": [volume]}})
 }
 
 fn files_of_replicas(lab: &Lab) -> String {

@@ -55,7 +55,7 @@ pub(super) fn logs_are_bounded_and_have_no_secret(lab: &mut Lab) {
     let (roles, out) = (lab.path("roles"), lab.path("logs"));
     fs_err::create_dir(&roles).unwrap();
     fs_err::write(roles.join("site.toml"), "description = 'Of the site'\nlogs = ['/var/log/site']").unwrap();
-    lab.set_roles("master-1", &["master", "state-copy", "site"]);
+    lab.set_roles("master-1", &["master", "site"]);
     lab.on("master-1", CARELESS_SERVICE);
     let run =
         lab.run("logs", &["--out", out.as_str(), "--roles", roles.as_str(), "--max-size", "2MB"]).exit(1);

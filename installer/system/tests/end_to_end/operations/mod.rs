@@ -15,7 +15,7 @@ use crate::harness::{Lab, Run};
 
 #[test]
 fn a_cluster_is_supplied_patched_and_diagnosed() {
-    let mut lab = Lab::with_defaults("operations", 1, 1);
+    let mut lab = Lab::up("operations", 1, 1);
     diagnosis::give_zookeeper_a_disk(&lab);
     lab.apply().exit(0);
     definitions::what_marathon_has_a_default_for_is_accepted(&lab);

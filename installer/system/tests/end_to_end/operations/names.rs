@@ -1,4 +1,4 @@
-//! The roles `task-dns` and `state-copy`, on a cluster with `init`'s inventory.
+//! The roles `task-dns` and `state-copy`.
 
 use crate::harness::Lab;
 

@@ -1,6 +1,6 @@
 //! The hold on the release's packages, with the host's own dnf.
 
-use crate::harness::{DEFAULT_MASTER, Lab};
+use crate::harness::Lab;
 
 pub(super) fn an_upgrade_leaves_the_release_alone(lab: &Lab) {
     let newer = lab.build_package("etcd", "Version: 3.5.99\nRelease: 1", "%files");
@@ -17,7 +17,7 @@ pub(super) fn an_upgrade_leaves_the_release_alone(lab: &Lab) {
 }
 
 pub(super) fn reset_removes_the_hold(lab: &mut Lab) {
-    lab.set_roles("master-1", &DEFAULT_MASTER);
+    lab.set_roles("master-1", &["master"]);
     lab.run("reset", &["--yes", "--limit", "master-1"]).exit(0);
     lab.on("master-1", "! grep exclude /etc/dnf/dnf.conf");
 }

@@ -44,7 +44,7 @@ const PEERS: [&str; 12] = [
     "hosts @agent",
     "cidr 192.168.0.0/26",
     "netgroup a cidr 192.168.0.64/26",
-    "cidr fd00::/8",
+    "cidr 0.0.0.0/0",
 ];
 
 /// Choices that depend only on the seed.

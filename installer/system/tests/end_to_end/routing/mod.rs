@@ -1,4 +1,4 @@
-//! Two racks behind a router, installed from `init`'s inventory: BGP with Debian's BIRD, and changes of the pool.
+//! Two racks behind a router: BGP with Debian's BIRD, and changes of the pool.
 
 mod bgp;
 mod pools;
@@ -15,7 +15,7 @@ const CALICOCTL: &str = "ETCD_AUTHORITY=127.0.0.1:379 calicoctl";
 
 #[test]
 fn racks_are_routed_as_the_inventory_declares() {
-    let mut lab = Lab::with_defaults("routing", 1, 2);
+    let mut lab = Lab::up("routing", 1, 2);
     let wired =
         Command::new("sh").args(["-c", include_str!("racks.sh"), "racks", &id(&lab)]).output().unwrap();
     assert!(wired.status.success(), "{}", text(&wired.stderr));

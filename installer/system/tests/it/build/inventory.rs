@@ -18,7 +18,7 @@ fn the_inventory_of_init_selects_what_its_hosts_install() {
     assert_eq!(sources(&init), with_docker);
     let init = init.replace("[\"mesos\", \"docker\"]", "[\"mesos\"]");
     assert_eq!(sources(&init), used);
-    let provided = init.replace("\n[packages]\n", "\n[packages]\nprovided = [\"etcd\"]\n");
+    let provided = format!("{init}\n[packages]\nprovided = [\"etcd\"]\n");
     assert_eq!(sources(&provided), used.replace("etcd ", ""));
     tool.run("build --inventory inventory.toml --release lab").ended(2).says(&["uses release 0.28"]);
     let unlocked = tool.run("build --release 0.28 --offline etcd").ended(2);

@@ -33,6 +33,7 @@ fn the_tool_packages_itself() {
         assert!(files.lines().any(|line| line.trim_end_matches(".gz") == file), "no {file} in\n{files}");
     }
     assert!(rpm(&["-qp", "--licensefiles"], &package).ends_with("/LICENSE\n"));
+    assert!(rpm(&["-qp", "--recommends"], &package).lines().any(|line| line == "skopeo"));
     let needs = rpm(&["-qp", "--requires"], &package);
     assert!(needs.contains("libc.so.6") && !needs.contains("/bin/sh"), "{needs}");
     assert!(!needs.contains("GLIBC_2.35") && !needs.contains("GLIBC_2.36"), "too new for EL 9: {needs}");

@@ -282,3 +282,42 @@ fn old_programs_get_neither_options_nor_keys_that_they_do_not_know() {
     assert_eq!(built.status, 0, "{}", built.stderr);
     assert!(tool.set().join("repodata/repomd.xml").exists());
 }
+
+#[test]
+fn a_token_in_a_query_is_sent_and_appears_nowhere() {
+    let (data, server) = (Data::new(), system::web_server::Server::new());
+    let tool = Tool::with_data(&data);
+    let archive = "mkdir top-1 && touch top-1/readme && tar -czf top.tar.gz top-1";
+    tool::run("sh", &["-c", archive], &tool.directory).ended(0);
+    let bytes = fs_err::read(tool.directory.join("top.tar.gz")).unwrap();
+    let url = server.put("/top.tar.gz?token=made-up", system::web_server::Answer::File(bytes, "\"1\""));
+    let source = format!("kind = \"download\", url = \"{url}\"");
+    data.write(
+        "releases/tiny.toml",
+        &Data::RELEASE.replace("kind = \"folder\", path = \"lab/top\"", &source),
+    );
+    for (command, status) in [("build top", 1), ("sources lock", 0), ("sources list", 0), ("build", 0)] {
+        let ended = tool.run(&format!("{command} --release tiny --lock sources.lock")).ended(status);
+        assert!(![ended.stdout, ended.stderr].concat().contains("made-up"), "{command}");
+    }
+    let found =
+        |text| tool::run("grep", &["-rlF", text, "dist", "sources.lock", "cache"], &tool.directory).stdout;
+    assert!(found("/top.tar.gz").contains("build.json"));
+    assert_eq!((&*found("made-up"), &*found("#query")), ("", "sources.lock\n"));
+}
+
+#[test]
+fn a_linter_that_did_not_run_reports_no_counts() {
+    let data = Data::new();
+    let tool = Tool::with_data(&data);
+    // Version 1 rejects `--config`.
+    tool::write(
+        &tool.directory.join("quick/rpmlint"),
+        "#!/bin/sh\necho 'option --config not recognized' >&2\nexit 1\n",
+    );
+    tool::run("chmod", &["0755", "quick/rpmlint"], &tool.directory).ended(0);
+    let built = tool.build_json(&[]).ended(0);
+    assert!(built.stdout.contains("rpmlint did not check top-1-1.noarch.rpm"), "{}", built.stdout);
+    assert!(built.events().iter().all(|event| event["lint"].is_null()), "{}", built.stdout);
+    assert!(!tool.set().join("rpmlint").exists());
+}

@@ -130,6 +130,7 @@ fn an_ordinary_user_builds_with_podman_also_after_a_failure_and_an_interruption(
     runner.run(&step("Comment on the pull request")).ended(0);
     let comment = fs_err::read_to_string(runner.data.directory.join("comment.md")).unwrap();
     assert!(comment.contains("built `base-1-1.noarch`") && comment.contains("**failed** base"), "{comment}");
+    assert!(!comment.contains("rpmlint"), "its stub checks nothing: {comment}");
 
     let more = tool::finish(runner.command(&step(BUILD)).env("PACKAGES", "base unused"));
     assert_eq!(more.names("package-unchanged"), ["base"], "the image has more, but nothing that base uses");

@@ -196,3 +196,18 @@ fn a_mirror_cannot_replace_an_image_that_is_locked() {
     assert_eq!(place.fetched(&["--source", "thing=wrong/thing-v1.tar"]).0, "local");
     assert!(place.lock().contains("given:thing-v1.tar"), "{}", place.lock());
 }
+
+#[test]
+fn the_archive_of_another_image_is_not_locked() {
+    let place = Place::new(&source("127.0.0.1:1/maker/thing:v1", None));
+    let save =
+        r#"printf '[{"RepoTags":["%s"],"Layers":[]}]' "$1" >manifest.json; tar -cf saved.tar manifest.json"#;
+    place.sh(save, &["maker/other:v1"]);
+    for verb in ["lock", "fetch"] {
+        let rejected = place.run(verb, &["--source", "thing=saved.tar"]);
+        assert!(rejected.stderr.contains("contains maker/other:v1, not"), "{}", rejected.stderr);
+        assert!(rejected.status != 0 && !place.directory.join("data/specs/sources.lock").exists());
+    }
+    place.sh(save, &["maker/thing:v1"]);
+    place.locks(&["--source", "thing=saved.tar"]);
+}

@@ -41,7 +41,13 @@ fn server_with_shell(settings: &str, rules: &str, shell: &str) -> Server {
         &format!("tester:{0}:20000:0:99999:7:::\ntoor:{0}:20000:0:99999:7:::", hash.trim()),
     );
     directory.write("sudoers", format!("Defaults !fqdn\n{rules}\n"));
-    let script = "cd \"$1\"; chmod 755 .; chmod 440 sudoers
+    // With `UsePAM`, only `tester` is asked for a password.
+    directory.write(
+        "pam",
+        "auth sufficient pam_succeed_if.so user = toor\nauth required pam_unix.so\n\
+         account required pam_permit.so\nsession required pam_permit.so\n",
+    );
+    let script = "cd \"$1\"; chmod 755 .; chmod 440 sudoers; mount --bind pam /etc/pam.d/sshd
         for file in passwd group shadow sudoers; do mount --bind $file /etc/$file || exit; done
         exec /usr/sbin/sshd -D -e -f \"$2\"";
     let server = Server::run(settings, &["ed25519"], |config| {
@@ -166,6 +172,22 @@ fn sudo_that_insists_on_a_terminal() {
     let server = server("", "Defaults requiretty\ntester ALL=(ALL) NOPASSWD: ALL");
     let text = refusal(options(&server, None));
     assert!(text.contains("!requiretty"), "{text}");
+}
+
+#[test]
+fn a_key_is_followed_by_the_second_step() {
+    let settings =
+        "UsePAM yes\nKbdInteractiveAuthentication yes\nAuthenticationMethods publickey,keyboard-interactive";
+    let server = server(settings, "tester ALL=(ALL) NOPASSWD: ALL");
+    let text = refusal(options(&server, None));
+    let (key, prompt) = (&server.client_key, "the prompt `Password:`: not answered");
+    assert!(text.contains(&format!("tried:\n  - key file {key}: accepted\n  - {prompt}")), "{text}");
+    connect(SshOptions { password: Some(SecretString::from(PASSWORD)), ..options(&server, None) }).unwrap();
+
+    let mut exempt = server.options();
+    exempt.targets.values_mut().for_each(|target| target.user = Some("toor".to_owned()));
+    connect(exempt).unwrap();
+    assert!(!server.log().contains("Authentication failure"), "{}", server.log());
 }
 
 #[test]

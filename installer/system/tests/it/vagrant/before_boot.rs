@@ -12,7 +12,7 @@ Etc.define_singleton_method(:uname) { %i[sysname machine version].zip(ARGV).to_h
 env = Vagrant::Environment.new(cwd: ".", ui_class: Vagrant::UI::Basic)
 env.machine_names.each do |name|
   config = env.vagrantfile.machine_config(name, :virtualbox, env.boxes, nil, false)[:config]
-  machine = Struct.new(:provider_name, :ui, :box, :id).new(:virtualbox, env.ui, :downloaded)
+  machine = Struct.new(:env, :provider_name, :ui, :box, :id).new(env, :virtualbox, env.ui, :downloaded)
   config.trigger.before_triggers.select { |trigger| trigger.command == :up }.each { |trigger| trigger.ruby_block.call(env, machine) }
   address = config.vm.networks.assoc(:private_network).last[:ip]
   memory = config.vm.get_provider_config(:virtualbox).customizations.map(&:last).find { |words| words.include?("--memory") }.last
@@ -73,9 +73,14 @@ fn arm_is_refused_also_under_rosetta() {
 
 #[test]
 fn existing_machines_keep_their_addresses() {
-    // Up to release 0.2.0, machines with the default settings left nothing but their ids.
     let old = tempfile::tempdir().unwrap();
     create(&old, &["master-1", "agent-1", "agent-2"]);
+    let said = up(&old, MAC, &[]);
+    assert!(said.contains("`vagrant destroy agent-1 agent-2 master-1`") && !said.contains("boots"), "{said}");
+
+    // The format of release 0.8.0.
+    let recorded = r#"{"subnet": "172.24.197", "places": {"master-1": 101, "agent-1": 102, "agent-2": 103}}"#;
+    fs_err::write(old.path().join("addresses.json"), recorded).unwrap();
     assert!(up(&old, MAC, &[]).contains("boots agent-2 172.24.197.103"));
     let grown = up(&old, MAC, &[("CLUSTER_MASTERS", "3")]);
     assert!(grown.contains("agent-2 172.24.197.103") && grown.contains("master-2 172.24.197.104"), "{grown}");

@@ -90,8 +90,7 @@ impl Parser<'_> {
                 format!("run `chmod go-w {file}`; if another user owns the file, also run `chown`"),
             )));
         }
-        // Decode leniently: comments and blocks for other hosts may use another encoding.
-        fs_err::read(file).map(|bytes| model::text::decode(&bytes)).map_err(failed)
+        fs_err::read(file).and_then(|bytes| model::text::decode(file, &bytes)).map_err(failed)
     }
 
     /// The files that an `Include` argument matches, in order; matching none is allowed.

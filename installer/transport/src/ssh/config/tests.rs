@@ -80,9 +80,9 @@ fn what_is_not_supported_is_named_where_it_applies() {
 }
 
 #[test]
-fn a_byte_that_is_no_text_does_not_refuse_the_file() {
-    let config = load(b"# caf\xe9\nHost caf\xe9\n User x\nHost a\n Port 7\n").unwrap();
-    assert_eq!(config.lookup(&asked("a", "a")).unwrap().port, Some(7));
+fn an_undecodable_file_is_rejected_with_its_line() {
+    let error = format!("{:?}", load(b"Host a\n IdentityFile caf\xe9\n").err().unwrap());
+    assert!(error.contains(":2:18: the file is not valid UTF-8"), "{error}");
 }
 
 #[test]

@@ -22,7 +22,7 @@ pub(super) fn record(file: &Utf8Path, name: &str, port: u16, key: &[u8]) -> Resu
     let failed = |error: std::io::Error| {
         TransportError::unreachable(Explanation::new(
             format!("cannot record a host key in {file}"),
-            "make the file writable, or set `known_hosts` to another file",
+            "make the file writable and save it as UTF-8, or set `known_hosts` to another file",
         ))
         .caused_by(error)
     };
@@ -41,14 +41,10 @@ pub(super) fn record(file: &Utf8Path, name: &str, port: u16, key: &[u8]) -> Resu
 
 /// Appends one line in a single write, preceded by a line break if the file does not end with one.
 fn append(file: &mut fs_err::File, name: &str, port: u16, key: &[u8]) -> std::io::Result<()> {
-    let mut bytes = Vec::new();
-    file.read_to_end(&mut bytes)?;
-    // Convert a UTF-16 file to UTF-8 first, or the appended line would be unreadable.
-    if bytes.iter().take(4).any(|byte| *byte == 0) {
-        bytes = model::text::decode(&bytes).into_bytes();
-        file.set_len(0).and_then(|()| file.write_all(&bytes))?;
-    }
-    let separator = if bytes.last().is_none_or(|last| *last == b'\n') { "" } else { "\n" };
+    // This fails for UTF-16, in which the appended line would be unreadable.
+    let mut text = String::new();
+    file.read_to_string(&mut text)?;
+    let separator = if text.is_empty() || text.ends_with('\n') { "" } else { "\n" };
     let line = format!("{separator}{} {} {}\n", entry_name(name, port), key_type(key), base64::encode(key));
     file.write_all(line.as_bytes())
 }
@@ -83,6 +79,15 @@ mod tests {
         fs_err::write(&file, "# mine").unwrap();
         record(&file, "a", 22, ONE).unwrap();
         assert!(fs_err::read_to_string(&file).unwrap().starts_with("# mine\na ssh-ed25519 "));
+    }
+
+    #[test]
+    fn a_file_in_utf16_is_left_alone() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = Utf8PathBuf::from_path_buf(directory.path().join("known_hosts")).unwrap();
+        fs_err::write(&file, b"\xff\xfe#\0").unwrap();
+        assert!(record(&file, "a", 22, ONE).is_err());
+        assert_eq!(fs_err::read(&file).unwrap(), b"\xff\xfe#\0");
     }
 
     #[test]

@@ -36,7 +36,7 @@ impl KnownHostsFile {
         // at the next use.
         let stamp = stamp(path);
         let text = match fs_err::read(path) {
-            Ok(bytes) => model::text::decode(&bytes),
+            Ok(bytes) => model::text::decode(path, &bytes)?,
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
             Err(error) => return Err(error),
         };

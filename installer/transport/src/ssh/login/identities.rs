@@ -38,6 +38,10 @@ impl Attempts<'_> {
                 let error = TransportError::unreachable(text).caused_by(error);
                 return Err(LoginError::Failed(descriptors::explain(error)));
             }
+            Err(error) if error.kind() == std::io::ErrorKind::InvalidData => {
+                self.tried.push(format!("key file {error}"));
+                return Ok(Vec::new());
+            }
             Err(error) => {
                 self.tried.push(format!("key file {file}: cannot be read ({})", error.kind()));
                 return Ok(Vec::new());

@@ -17,6 +17,11 @@ use crate::ssh::valve::Valve;
 /// The result of offering keys to the server for authentication.
 pub(super) enum Answer {
     Accepted,
+    /// The server accepted a key, and now requires one of these other methods.
+    Partial {
+        label: String,
+        methods: Vec<String>,
+    },
     /// The server accepted none of the keys. Holds the reason for each key.
     Refused(Vec<String>),
     /// The SSH agent inside this process (`Relay`) does not respond. Holds libssh2's error message.
@@ -73,11 +78,18 @@ fn try_all(
         };
         let Some(key) = keys.first() else { continue };
         match wait_on(session, valve, until, || agent.userauth(user, key)) {
-            Ok(()) if session.authenticated() => return Ok(Answer::Accepted),
-            Ok(()) => reasons.push(format!(
-                "{}: accepted, but the server requires another method as well",
-                identity.label
-            )),
+            Ok(()) => return Ok(Answer::Accepted),
+            // libssh2 reports a partial success as a bad signature. Only the remaining methods tell them apart.
+            Err(Interrupted::Failed(error)) if is_unverified(&error) => {
+                let methods =
+                    wait_on(session, valve, until, || session.auth_methods(user).map(str::to_owned))?;
+                let methods = Vec::from_iter(methods.split(',').map(str::to_owned));
+                if methods.iter().all(|method| method != "publickey") {
+                    return Ok(Answer::Partial { label: identity.label.clone(), methods });
+                }
+                reasons
+                    .push(format!("{}: known to the server, but not sufficient to log in", identity.label));
+            }
             Err(Interrupted::Failed(error)) if is_refusal(&error) => {
                 reasons.push(format!("{}: {}", identity.label, refusal(&error)));
             }
@@ -85,4 +97,9 @@ fn try_all(
         }
     }
     Ok(Answer::Refused(reasons))
+}
+
+/// Whether the server knows the key, but has not logged the user in after its signature.
+fn is_unverified(error: &ssh2::Error) -> bool {
+    error.code() == ssh2::ErrorCode::Session(-19) && error.message().starts_with("Invalid signature")
 }

@@ -1,0 +1,93 @@
+//! Refuses a rollback whose files would not match what the services have stored.
+//!
+//! A run record holds no scripts, so a rollback has only the guards and settings of the current inventory. They cannot
+//! undo what only the earlier inventory describes. `apply` of that inventory can.
+
+use super::{Input, Problem, Subject, at};
+use config::receipt::Receipt;
+use facts::finding::Level;
+use model::UnitName;
+
+/// A protection that services keep access rules for, and that only `apply` switches.
+struct Protection {
+    name: &'static str,
+    /// Units, each with a file that it has exactly while the protection is on.
+    files: [(&'static str, &'static str); 2],
+    harm: &'static str,
+    help: &'static str,
+}
+
+const PROTECTIONS: [Protection; 2] = [
+    Protection {
+        name: "TLS",
+        files: [("etcd.service", "/etc/etcd/tls/ca.pem"), ("calico.service", "/etc/calico/tls/ca.pem")],
+        harm: "etcd's users would stay as they are, and it identifies hosts by their certificates",
+        help: "Set `mode` in `[tls]` as it was in that run, and run `apply`. Before `mode = \"off\"`, run `apply` once \
+               with `host_rights = false`: docs/tls.md#enabling-tls-for-a-running-cluster",
+    },
+    Protection {
+        name: "credentials",
+        files: [
+            ("mesos-master.service", "/etc/mesos-master/credentials"),
+            ("mesos-slave.service", "/etc/mesos-slave/credential"),
+        ],
+        harm: "masters could lose access to their znodes, or shut down agents",
+        help: "Set `secrets` in `[access]` as it was in that run (`false` disables credentials), and run `apply`. Its \
+               `credentials` check lists any step that must come first.",
+    },
+];
+
+/// The setting that makes the masters accept Marathon's role and user, as `role=ROLE user=USER`.
+const REGISTRATION: &str = "marathon-registration";
+
+/// The keys of that setting, each with the value that Marathon registers with if it has no such option.
+const UNSET: [(&str, &str); 2] = [("role", "*"), ("user", "root")];
+
+pub(super) fn irreversible(input: &Input<'_>) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for subject in &input.hosts {
+        let Some(receipt) = &subject.facts.receipt else { continue };
+        problems.extend(PROTECTIONS.iter().filter_map(|protection| protection.switched(subject, receipt)));
+        problems.extend(kept_registration(subject, receipt));
+    }
+    problems
+}
+
+impl Protection {
+    fn switched(&self, subject: &Subject<'_>, receipt: &Receipt) -> Option<Problem> {
+        let verb = self.files.iter().find_map(|(unit, path)| {
+            // A unit that the rollback adds or removes switches nothing.
+            let is_it = |name: &UnitName| name.as_str() == *unit;
+            let stays =
+                receipt.units.iter().any(is_it) && subject.desired.units.iter().any(|it| is_it(&it.name));
+            // The receipt of a failed run also lists files that it has not written.
+            let (is_listed, exists) =
+                (at(&receipt.files, path).is_some(), at(&subject.facts.files, path).is_some());
+            match at(&subject.desired.files, path) {
+                Some(_) => (stays && !is_listed).then_some("enable"),
+                None => (stays && is_listed && exists).then_some("disable"),
+            }
+        })?;
+        let seen = format!("the rollback would {verb} {}: {}", self.name, self.harm);
+        Some(subject.problem(Level::Failed, seen, self.help))
+    }
+}
+
+/// Reports an option that the masters have and the record does not state, so that nothing would make them drop it.
+fn kept_registration(subject: &Subject<'_>, receipt: &Receipt) -> Option<Problem> {
+    let now = receipt.settings.iter().find(|(name, _)| name.as_str() == REGISTRATION)?.1;
+    let mut settings = subject.desired.units.iter().flat_map(|unit| &unit.settings);
+    let then = settings.find(|setting| setting.name.as_str() == REGISTRATION).map_or("", |it| &it.wanted);
+    let (key, value) = options(now)
+        .find(|option| !UNSET.contains(option) && options(then).all(|(key, _)| key != option.0))?;
+    Some(subject.problem(
+        Level::Failed,
+        format!("the masters would keep Marathon's `{key}={value}`: that run did not set `mesos_{key}`"),
+        "Restore the inventory from that run, and run `apply`. In `marathon_options`, state an option that it \
+         omits as `mesos_user = \"root\"` or `mesos_role = \"\"`.",
+    ))
+}
+
+fn options(registration: &str) -> impl Iterator<Item = (&str, &str)> {
+    registration.split_whitespace().filter_map(|option| option.split_once('='))
+}
