@@ -81,6 +81,11 @@ impl Url {
         self.query.as_ref().map_or_else(|| self.public.clone(), |query| format!("{}?{query}", self.plain()))
     }
 
+    /// Whether the URL has a login, or a query that can be a token.
+    pub fn has_credentials(&self) -> bool {
+        self.login.is_some() || self.has_query()
+    }
+
     pub(super) fn has_query(&self) -> bool {
         self.query.is_some()
     }

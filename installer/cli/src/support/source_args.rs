@@ -9,6 +9,9 @@ use build::sources::{self, Lock, LockError, Mirror, Options, SourceRequest, Url}
 use data::{Data, DataError};
 use model::diagnostic::{Explanation, Source};
 
+/// The environment variable for mirrors whose URLs have credentials.
+const MIRRORS: &str = "CALICO_MESOS_INSTALL_MIRRORS";
+
 /// The path, among the tool's data files, of the lock file that records the digests of source files.
 const LOCK: &str = "specs/sources.lock";
 
@@ -22,7 +25,8 @@ pub struct SourceArgs {
     #[arg(long = "source", value_name = "NAME=PATH", value_parser = named_path)]
     pub sources: Vec<(String, Utf8PathBuf)>,
     /// A mirror to try before the upstream location. It is a directory or URL in which each file has its original file
-    /// name, and each git repository is named after its source. Can be repeated.
+    /// name, and each git repository is named after its source. Can be repeated. Put URLs with a login or a query into
+    /// the environment variable CALICO_MESOS_INSTALL_MIRRORS instead, separated by spaces.
     #[arg(long = "mirror", value_name = "DIR|URL")]
     pub mirrors: Vec<String>,
     /// Do not access the network. Sources that are not on this machine count as missing.
@@ -35,12 +39,25 @@ pub struct SourceArgs {
 }
 
 impl SourceArgs {
+    /// The mirrors of the command line, then those of the environment.
+    fn mirrors(&self) -> Result<Vec<Mirror>, Failure> {
+        let public = self.mirrors.iter().map(|text| match mirror(text, "--mirror")? {
+            Mirror::Url(url) if url.has_credentials() => Err(Failure::usage(Explanation::new(
+                format!("--mirror: {url} has a login or a query, which every user of this machine can read in `ps`"),
+                format!("Put the URL into the environment variable {MIRRORS} instead."),
+            ))),
+            mirror => Ok(mirror),
+        });
+        let private = std::env::var(MIRRORS).unwrap_or_default();
+        public.chain(private.split_whitespace().map(|text| mirror(text, MIRRORS))).collect()
+    }
+
     /// Converts the command-line arguments to the `Options` for obtaining package sources.
     ///
     /// # Errors
     /// Exit status 2: a lock file is invalid, or the options contradict each other.
     pub(crate) fn options(&self, common: &Common, data: &Data) -> Result<Options, Failure> {
-        let mirrors = self.mirrors.iter().map(|text| mirror(text)).collect::<Result<Vec<_>, _>>()?;
+        let mirrors = self.mirrors()?;
         if self.offline
             && let Some(Mirror::Url(url)) = mirrors.iter().find(|m| matches!(m, Mirror::Url(_)))
         {
@@ -153,11 +170,11 @@ fn unreadable(error: LockError) -> Failure {
     }
 }
 
-fn mirror(text: &str) -> Result<Mirror, Failure> {
+fn mirror(text: &str, origin: &str) -> Result<Mirror, Failure> {
     if !text.starts_with("http://") && !text.starts_with("https://") {
         return Ok(Mirror::Directory(text.into()));
     }
-    Url::parse(text).map(Mirror::Url).map_err(|error| Failure::usage(format!("--mirror: {error}")))
+    Url::parse(text).map(Mirror::Url).map_err(|error| Failure::usage(format!("{origin}: {error}")))
 }
 
 fn named_path(text: &str) -> Result<(String, Utf8PathBuf), String> {

@@ -224,10 +224,10 @@ fn passwords_are_decoded_and_appear_nowhere() {
     server.put("/moved", Answer::File(b"first".to_vec(), "\"one\""));
     let private = format!("http://ci:pass%40word@{}", server.address());
     let pinned = format!("{}\nsha256 = \"{}\"", download("http://127.0.0.1:1/thing"), sha256(b"first"));
-    let (url, mirror) = (format!("{private}/thing"), ["--mirror", private.as_str()]);
+    let url = format!("{private}/thing");
     let check = |source: &str, verb, more: &[&str], status| {
         let place = Place::new(source);
-        let ended = place.run(verb, more);
+        let ended = place.run_with(&[("CALICO_MESOS_INSTALL_MIRRORS", &private)], verb, more);
         let files = place.sh("rm -r data/specs/releases; grep -ra ci:pass . || true", &[]);
         let all = [ended.stdout, ended.stderr, files].concat();
         assert!(ended.status == status && !all.contains("ci:pass"), "{source}: {all}");
@@ -235,9 +235,10 @@ fn passwords_are_decoded_and_appear_nowhere() {
     };
     check(&download(&url), "lock", &[], 0);
     check(&download(&url), "list", &["--json"], 0);
-    check(&pinned, "fetch", &mirror, 0);
-    check(&pinned, "fetch", &[&mirror[..], &["--offline"]].concat(), 2);
-    let git = check(&git_source(&url, &"a".repeat(40)), "fetch", &mirror, 1);
+    check(&pinned, "fetch", &[], 0);
+    check(&pinned, "fetch", &["--offline"], 2);
+    assert!(check(&pinned, "fetch", &["--mirror", &private], 2).contains("CALICO_MESOS_INSTALL_MIRRORS"));
+    let git = check(&git_source(&url, &"a".repeat(40)), "fetch", &[], 1);
     assert!(git.contains("not found"), "git was not admitted: {git}");
     for invalid in [download(&url.replace("%40", "/")), download(&url.replace("://", ":/"))] {
         check(&invalid, "list", &[], 2);
