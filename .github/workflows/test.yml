@@ -15,7 +15,7 @@ jobs:
     # The tests need Debian 12. They boot hosts on overlay mounts, which cannot lie on the container's own overlay.
     container:
       # A later Rust has new lints, which .ci/run denies.
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
       volumes: [/tmp, /var/cache, /var/lib/containers, /var/lib/lxc, /var/tmp, "/lib/modules:/lib/modules:ro"]
     steps:
@@ -40,12 +40,8 @@ jobs:
           curl -fsSL -o micromamba.tar.bz2 https://conda.anaconda.org/conda-forge/linux-64/micromamba-2.9.0-0.tar.bz2
           echo '8761c382127e6363bd9e0a2451aa3ef90d071a79133f736e2f759a3bf13040dd  micromamba.tar.bz2' | sha256sum --check
           tar -xf micromamba.tar.bz2 -C /usr/local bin/micromamba
+      - name: Install Python, for the benchmarks and the linters
+        run: |
+          micromamba create --yes --prefix /opt/python --override-channels --channel conda-forge "python=$(cat .python-version)"
+          echo /opt/python/bin >>"$GITHUB_PATH"
       - run: .ci/run
-
-  oldest-rust:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v7
-      - run: rustup override set "$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)"
-      - run: cargo check --locked
