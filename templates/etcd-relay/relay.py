@@ -3,12 +3,14 @@
 """Passes root's connections to a port of 127.0.0.1 on to a member of etcd, over TLS if the members use it.
 
 The members are tried in the given order. One that stops answering or knows no leader is left, and its connections are
-closed, so that programs that wait for a change ask another one. Runs with Python 3.6 and later.
+closed, so that programs that wait for a change ask another one. Clients see the relay as the only member.
+Runs with Python 3.6 and later.
 """
 
 import argparse
 import asyncio
 import json
+import os
 import socket
 import ssl
 import struct
@@ -21,6 +23,9 @@ Streams = Tuple[asyncio.StreamReader, asyncio.StreamWriter]
 # In seconds: the time limit of a connection or a probe, and the pause between probes.
 TIMEOUT = 3
 INTERVAL = 5
+# Docker would connect to the listed members from then on, without a certificate. Clients wait for each answer, so a request
+# begins a read.
+LIST_MEMBERS = b"GET /v2/members "
 FAILURES = (OSError, ValueError, asyncio.TimeoutError)
 
 # From sock_diag(7).
@@ -45,12 +50,23 @@ def is_root(client: Tuple[str, int], server: Tuple[str, int]) -> bool:
     return bool(state == TCP_ESTABLISHED and inode != 0 and user == 0)
 
 
-async def copy(source: asyncio.StreamReader, target: asyncio.StreamWriter) -> None:
+def response(status: str, value: object) -> bytes:
+    body = json.dumps(value) + "\n"
+    head = f"HTTP/1.1 {status}\r\nContent-Type: application/json\r\nContent-Length: {len(body)}\r\nConnection: close"
+    return f"{head}\r\n\r\n{body}".encode()
+
+
+async def copy(source: Streams, target: asyncio.StreamWriter) -> None:
     """Copies until the source ends, and then closes the target, which ends the other direction as well."""
+    reader, writer = source
     try:
         while True:
-            data = await source.read(65536)
+            data = await reader.read(65536)
             if not data:
+                break
+            if data.startswith(LIST_MEMBERS):
+                url = "http://{}:{}".format(*writer.get_extra_info("sockname"))
+                writer.write(response("200 OK", {"members": [{"id": "0", "name": "relay", "peerURLs": [], "clientURLs": [url]}]}))
                 break
             target.write(data)
             await target.drain()
@@ -63,12 +79,10 @@ async def copy(source: asyncio.StreamReader, target: asyncio.StreamWriter) -> No
 async def refuse(client: Streams, status: str, message: str) -> None:
     """Answers with an error in etcd's form, which its clients show."""
     reader, writer = client
-    body = json.dumps({"message": message}) + "\n"
-    head = f"HTTP/1.1 {status}\r\nContent-Type: application/json\r\nContent-Length: {len(body)}\r\nConnection: close"
     try:
         # Closing a connection with an unread request would discard the answer.
         await asyncio.wait_for(reader.read(65536), 1)
-        writer.write(f"{head}\r\n\r\n{body}".encode())
+        writer.write(response(status, {"message": message}))
     except FAILURES:
         pass
 
@@ -125,7 +139,7 @@ class Relay:
                 continue
             self.use(member)
             self.open.add((member, writer))
-            await asyncio.gather(copy(client[0], writer), copy(reader, client[1]))
+            await asyncio.gather(copy(client, writer), copy((reader, writer), client[1]))
             self.open.remove((member, writer))
             return
         await refuse(client, "503 Service Unavailable", "no member of etcd can be reached: " + "; ".join(problems))
@@ -139,6 +153,14 @@ class Relay:
                 await refuse((reader, writer), "403 Forbidden", "only root may use the relay to etcd")
         finally:
             writer.close()
+
+
+def notify_systemd() -> None:
+    """Reports that the relay listens, as sd_notify(3) does."""
+    address = os.environ.get("NOTIFY_SOCKET")
+    if address:
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
+            systemd.sendto(b"READY=1", "\0" + address[1:] if address.startswith("@") else address)
 
 
 def main() -> None:
@@ -161,6 +183,7 @@ def main() -> None:
     asyncio.set_event_loop(loop)
     relay = Relay(arguments.members, tls)
     loop.run_until_complete(asyncio.start_server(relay.serve, "127.0.0.1", arguments.port))
+    notify_systemd()
     loop.run_until_complete(relay.watch())
 
 

@@ -23,6 +23,12 @@ pub struct Drafts {
     /// Further files to write, grouped by lock file. These only record information, such as which cluster owns a
     /// directory. A failure to write them is ignored, so that a run also works with a read-only directory.
     pub(crate) optional: Vec<(Utf8PathBuf, Vec<Draft>)>,
+    /// The files of the certificate directory with their lock file, if one of them replaces a certificate.
+    pub(crate) replacements: Option<(Utf8PathBuf, Vec<Draft>)>,
+    /// The certificate directory, if the run may write to it.
+    pub(crate) certificate_dir: Option<Utf8PathBuf>,
+    /// The changes to that directory for the certificates that were renewed with another copy of it.
+    pub(crate) renewed: Vec<Draft>,
     /// The changes to make once a host gets the certificate revocation list, with their lock file.
     pub(crate) on_revocation: Option<(Utf8PathBuf, Vec<Draft>)>,
     /// The hosts that are back in the inventory and keep their certificates, whose revocation was never confirmed.
@@ -98,6 +104,21 @@ impl Drafts {
     /// A file cannot be written, or has changed since it was read. A changed file is not overwritten, because two
     /// concurrent runs would then use different secrets.
     pub fn save(&self) -> Result<(), SaveError> {
+        self.save_new()?;
+        match (&self.replacements, &self.certificate_dir) {
+            (Some((lock, files)), _) => save(lock, &[&files[..], &self.renewed].concat())?,
+            // The next run takes these certificates from the hosts again, so the directory may be read-only.
+            (None, Some(dir)) => drop(save(&dir.join("lock"), &self.renewed)),
+            (None, None) => {}
+        }
+        Ok(())
+    }
+
+    /// Like [`Drafts::save`], but leaves the certificate directory alone if a certificate in it would be replaced.
+    ///
+    /// # Errors
+    /// See [`Drafts::save`].
+    pub fn save_new(&self) -> Result<(), SaveError> {
         let written = || self.files.iter().flat_map(|(_, files)| files);
         for (directory, pattern) in &self.private {
             let ignored = create(directory).and_then(|()| local::ignore_in_git(directory, pattern));
@@ -119,7 +140,7 @@ impl Drafts {
 
     /// Whether the run has generated a secret, a key or a certificate.
     pub fn has_new(&self) -> bool {
-        self.files.iter().any(|(_, files)| !files.is_empty())
+        self.files.iter().chain(&self.replacements).any(|(_, files)| !files.is_empty())
     }
 }
 

@@ -4,9 +4,8 @@
 //! machine's root user. A host that exceeds the limit fails to boot without a message, so the limit is checked before
 //! booting.
 
-use std::os::unix::fs::MetadataExt as _;
-
 use walkdir::WalkDir;
+use walkdir::os::unix::MetadataExt as _;
 
 use super::Error;
 

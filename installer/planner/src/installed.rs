@@ -1,4 +1,4 @@
-//! Recovers the cluster as it was installed: its host order, and its signed certificate revocation list.
+//! Recovers the cluster as it was installed: its host order, renewed certificates, and signed certificate revocation list.
 //!
 //! The host order determines server lists, member numbers, and which host runs each singleton task (work that only a
 //! role's first host does). But reordering the inventory should not restart anything, so the order at installation time
@@ -18,6 +18,7 @@ use config::desired::DesiredHost;
 use config::receipt::Receipt;
 use config::resolve::{Cluster, ClusterHost};
 use config::roles::{Role, Scope};
+use config::tls::Renewed;
 use facts::Facts;
 use model::{HostName, HostPath, RoleName, SettingName};
 
@@ -33,7 +34,7 @@ const TRIES: usize = 24;
 /// A function that computes the desired state of each host in the run; it returns `None` on failure.
 pub type Render<'a> = &'a dyn Fn(&Cluster) -> Option<Vec<Arc<DesiredHost>>>;
 
-/// Returns the cluster with the host order and the certificate revocation list that are installed on the reachable
+/// Returns the cluster with the host order, the certificates and the revocation list that are installed on the reachable
 /// `hosts`. Returns `None` if those already match `written`, the cluster as the inventory describes it.
 pub fn cluster(
     written: &Cluster,
@@ -43,13 +44,25 @@ pub fn cluster(
     let reordered = in_their_order(written, hosts, render);
     let files = hosts.iter().flat_map(|(_, facts)| facts.files.values());
     let mut contents = files.filter_map(|file| file.content.as_deref());
-    let Some(list) = written.unsigned.as_ref().and_then(|_| contents.find(|file| written.accepts_list(file)))
-    else {
+    let list = written.unsigned.as_ref().and_then(|_| contents.find(|file| written.accepts_list(file)));
+    let renewed =
+        Vec::from_iter(hosts.iter().filter_map(|(desired, facts)| renewed(written, desired, facts)));
+    if list.is_none() && renewed.is_empty() {
         return reordered;
-    };
+    }
     let mut cluster = reordered.unwrap_or_else(|| written.clone());
-    cluster.take_list(list);
+    list.into_iter().for_each(|list| cluster.take_list(list));
+    renewed.into_iter().for_each(|renewed| cluster.take_renewed(renewed));
     Some(cluster)
+}
+
+/// The host's certificate, if another operator has renewed it.
+fn renewed(written: &Cluster, desired: &DesiredHost, facts: &Facts) -> Option<Renewed> {
+    let own = &written.host(desired.host.as_str())?.credentials.as_ref()?.certificate;
+    let mut files = desired.files.iter().filter(|(_, file)| file.content.trim() == own.pem.trim());
+    files.find_map(|(path, _)| {
+        written.renewed(&desired.host, facts.files.get(path)?.content.as_deref()?, facts.clock)
+    })
 }
 
 fn in_their_order(

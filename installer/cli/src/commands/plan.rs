@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use camino::Utf8PathBuf;
+use config::drafts::Drafts;
 
 use super::{Common, Exit, Failure};
 use crate::report::Changes;
@@ -50,7 +51,8 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let how = Change::default();
     let operator = Terminal { prepared: &prepared, reporter: &reporter, how: &how };
     operator.dry_run(&mut run, &prepared.converge())?;
-    operator.save_drafts(&run.plans())?;
+    // A saved plan can only be applied with the certificates that it shows.
+    operator.save_drafts(&run.plans(), if args.out.is_some() { Drafts::save } else { Drafts::save_new })?;
     let (plans, reports) = (run.plans(), run.reports());
     if let Some(file) = &args.out {
         saved_plan::write(file, &prepared.inventory, &plans, &reports)?;

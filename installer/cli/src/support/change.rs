@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::io::IsTerminal as _;
 use std::time::Instant;
 
+use config::drafts::{Drafts, SaveError};
+
 use super::hosts::Prepared;
 use super::saved_plan::{self, SavedPlan};
 use super::{Common, Exit, Failure, finish, lock_owner, refusal};
@@ -114,17 +116,22 @@ impl Terminal<'_> {
         confirm(self.prepared, self.reporter.format() == Format::Json, question)
     }
 
-    /// Saves the newly generated secrets and certificates on this machine.
+    /// Saves the newly generated secrets and certificates on this machine, with one of the methods of [`Drafts`].
     ///
     /// Nothing is saved if no host could be planned. In that case it is unknown whether the hosts already use different
     /// secrets or certificates.
-    pub(crate) fn save_drafts(&self, plans: &[&HostPlan]) -> Result<(), Failure> {
-        if plans.is_empty() { Ok(()) } else { self.prepared.cluster.drafts.save().map_err(Failure::usage) }
+    pub(crate) fn save_drafts(
+        &self,
+        plans: &[&HostPlan],
+        save: fn(&Drafts) -> Result<(), SaveError>,
+    ) -> Result<(), Failure> {
+        let cluster = self.prepared.installed.get().unwrap_or(&self.prepared.cluster);
+        if plans.is_empty() { Ok(()) } else { save(&cluster.drafts).map_err(Failure::usage) }
     }
 
     /// Saves what this machine must know before the plans are executed.
     fn save_before_execution(&self, plans: &[&HostPlan]) -> Result<(), Failure> {
-        self.save_drafts(plans)?;
+        self.save_drafts(plans, Drafts::save)?;
         let cluster = &self.prepared.cluster;
         if plans.iter().any(|plan| plan::writes_revocation_list(plan, cluster)) {
             cluster.drafts.confirm_revocations();

@@ -111,7 +111,7 @@ pub(crate) fn lock_owner() -> String {
     let user =
         std::env::var("USER").or_else(|_| std::env::var("LOGNAME")).unwrap_or_else(|_| "unknown".to_owned());
     let machine = rustix::system::uname().nodename().to_string_lossy().into_owned();
-    let since = jiff::Zoned::now().strftime("%Y-%m-%d %H:%M:%S %Z").to_string();
+    let since = jiff::ZonedDateTime::now().strftime("%Y-%m-%d %H:%M:%S %Z").to_string();
     format!("{user}@{machine}, process {}, since {since}", std::process::id())
 }
 

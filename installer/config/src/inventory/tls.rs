@@ -73,10 +73,10 @@ pub(super) struct TlsTable {
     #[schemars(extend("default" = ["ca"]))]
     authorities: Option<Spanned<Vec<String>>>,
     /// For `generate`: the validity of a host's certificate.
-    #[schemars(extend("default" = "365d"))]
+    #[schemars(extend("default" = "3660d"))]
     validity: Option<Spanned<TimeSpan>>,
-    /// For `generate`: the time before expiry at which a certificate is renewed; at most a third of `validity`.
-    #[schemars(extend("default" = "30d"))]
+    /// For `generate`: the time before expiry at which a certificate is renewed. [default: half of `validity`]
+    #[schemars(extend("examples" = ["30d"]))]
     renew_before: Option<Spanned<TimeSpan>>,
     /// For `files`: the certificate of the issuing CA.
     #[schemars(extend("examples" = ["pki/ca.pem"]))]
@@ -153,10 +153,9 @@ impl TlsTable {
     fn generate(self, place: &Place, base: &PathBase, document: &mut Document) -> Generate {
         let dir = self.dir.map(|dir| resolve(dir, base, document).value);
         let duration = |span: &Spanned<TimeSpan>| Duration::from(span.value);
-        let validity = self.validity.as_ref().map_or(365 * DAY, duration);
-        // By default, certificates are renewed 30 days before they expire. That time is capped at a third of the
-        // validity period, so that the default also works for certificates that are valid for only a day.
-        let renew_before = self.renew_before.as_ref().map_or_else(|| (30 * DAY).min(validity / 3), duration);
+        // With these defaults, every `apply` leaves certificates that last for five more years.
+        let validity = self.validity.as_ref().map_or(3660 * DAY, duration);
+        let renew_before = self.renew_before.as_ref().map_or(validity / 2, duration);
         let at = self.renew_before.as_ref().or(self.validity.as_ref()).map_or(place, |span| &span.place);
         if renew_before >= validity {
             document.push(

@@ -64,7 +64,6 @@ pub(super) fn check(cluster: &Cluster, inventory: &Inventory, diagnostics: &mut 
         let Some(role) = cluster.roles.get(name.as_str()) else { continue };
         diagnostics.extend(peer_port_error(role, external, &cluster.roles));
         diagnostics.extend(loopback(external).filter(|_| cluster.hosts.len() > 1));
-        diagnostics.extend(missing_certificate(role, external, cluster));
     }
 }
 
@@ -98,20 +97,5 @@ fn loopback(external: &External) -> Option<Diagnostic> {
             "use addresses that all hosts can reach; if each host runs a local proxy, use a host name \
              that resolves to that proxy",
         ),
-    )
-}
-
-fn missing_certificate(role: &Role, external: &External, cluster: &Cluster) -> Option<Diagnostic> {
-    let needs_one = |client: &&Role| {
-        client.needs.iter().any(|need| need.role.value == role.name && need.client_certificate)
-            && cluster.has(client.name.as_str())
-    };
-    let client =
-        cluster.roles.iter().find(needs_one).filter(|_| external.tls && external.client.is_none())?;
-    let message =
-        format!("`{}` needs a client certificate to connect to `{}` over TLS", client.name, role.name);
-    Some(
-        Diagnostic::new(&external.place, message)
-            .help("add `cert` and `key`, even if the servers do not require a client certificate"),
     )
 }

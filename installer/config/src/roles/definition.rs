@@ -166,10 +166,6 @@ pub struct Need {
     /// Whether the dependency applies only if some host has the needed role.
     #[serde(default)]
     pub optional: bool,
-    /// Whether this role's program can use TLS to connect to the needed role's service only if it has a client
-    /// certificate.
-    #[serde(default)]
-    pub client_certificate: bool,
     /// The dependency applies only on hosts with this containerizer.
     pub containerizer: Option<Spanned<ContainerizerName>>,
     /// The dependency applies only if the release has a matching version of this package.

@@ -2,7 +2,6 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::sync::Arc;
 
 use camino::Utf8PathBuf;
-use secrecy::ExposeSecret as _;
 
 use super::*;
 use crate::inventory::{Parsed, PathBase};

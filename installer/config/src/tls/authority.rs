@@ -75,15 +75,19 @@ pub(super) fn authority_certificate(
     Ok(builder.build())
 }
 
-/// Creates a key and a certificate for a host. The certificate is valid for both server and client use, because members
+pub(super) fn new_host_key() -> Result<PKey<Private>, ErrorStack> {
+    PKey::from_rsa(Rsa::generate(HOST_KEY_BITS)?)
+}
+
+/// Creates a certificate for a host's key. The certificate is valid for both server and client use, because members
 /// of a service such as etcd are both servers and clients of each other.
 pub(super) fn issue(
     authority: &Pair,
     subject: &Subject,
+    key: PKey<Private>,
     validity: Duration,
     now: Timestamp,
 ) -> Result<Pair, ErrorStack> {
-    let key = PKey::from_rsa(Rsa::generate(HOST_KEY_BITS)?)?;
     let name = name(subject.names.first().map_or("", String::as_str))?;
     let mut builder = certificate_builder(&name, &key, validity, now)?;
     builder.set_issuer_name(authority.certificate.subject_name())?;

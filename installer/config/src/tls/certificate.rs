@@ -134,7 +134,7 @@ pub(super) fn described(what: &str, pem: String, certificate: &X509Ref) -> Resul
 
 /// Parses the certificates in a file from a host. Encrypted files are skipped, because OpenSSL would prompt for a
 /// passphrase.
-fn all_in(file: &[u8]) -> Vec<X509> {
+pub(super) fn all_in(file: &[u8]) -> Vec<X509> {
     let is_plain = !String::from_utf8_lossy(file).contains("ENCRYPTED");
     is_plain.then(|| X509::stack_from_pem(file).ok()).flatten().unwrap_or_default()
 }

@@ -54,7 +54,8 @@ pub(super) fn load(
     // Clusters that share the directory list each other's certificates.
     let is_shared = cluster.shared.iter().any(|shared| matches!(shared.kept, Kept::Certificates));
     let revoked = serials(&kept_list).filter(|_| !is_shared).unwrap_or_default();
-    let mut directory = Directory { settings, now, member_names, copies, drafts, revoked, used: Vec::new() };
+    let mut directory =
+        Directory { settings, now, member_names, copies, drafts, revoked, used: Vec::new(), replaces: false };
     // Collect the CAs in order of their names. The operator selects the issuing CA by reordering `[tls] authorities`,
     // and that must not change the CA bundle on the hosts.
     let mut all = BTreeMap::new();
@@ -93,9 +94,13 @@ pub(super) fn load(
     cluster.drafts.private.push((dir.clone(), "*.key".to_owned()));
     cluster.drafts.on_revocation =
         Some((lock.clone(), marks.iter().map(|mark| Draft::over(mark, None)).collect()));
+    cluster.drafts.certificate_dir = Some(dir.clone());
     if !directory.drafts.is_empty() {
         records.append(&mut directory.drafts);
-        cluster.drafts.files.push((lock, records));
+        match directory.replaces {
+            true => cluster.drafts.replacements = Some((lock, records)),
+            false => cluster.drafts.files.push((lock, records)),
+        }
     } else if local::is_own_and_writable(dir) {
         cluster.drafts.optional.push((lock, records));
     }
@@ -181,6 +186,8 @@ struct Directory<'a> {
     /// The host certificates that are in use. This includes certificates that this run replaces, because services keep
     /// using those until they restart.
     used: Vec<X509>,
+    /// Whether one of the drafts replaces a certificate.
+    replaces: bool,
 }
 
 impl Directory<'_> {
@@ -210,8 +217,7 @@ impl Directory<'_> {
         self.path(&format!("{}.key", self.settings.authorities.first().map_or("ca", String::as_str)))
     }
 
-    /// Loads the CA `name`, or creates it if it is missing. The CA certificate is renewed early enough that it never
-    /// expires before a host certificate does.
+    /// Loads the CA `name`, or creates it if it is missing. The CA certificate is renewed like those of hosts.
     fn authority(
         &mut self,
         name: &str,
@@ -244,10 +250,10 @@ impl Directory<'_> {
                 key
             }
             (Some(key), Some(certificate)) if certificate::belongs(&key, &certificate) => {
-                let end = certificate::end(&certificate).map_err(failed())?;
-                if access != Access::Issue || end >= self.later(*validity * 2) {
+                if access != Access::Issue || !self.is_due(&certificate)? {
                     return Ok(Some(Authority { certificate, key: Some(key) }));
                 }
+                self.replaces = true;
                 key
             }
             // The CA key exists without its certificate, because a run was interrupted between writing the two files.
@@ -282,10 +288,12 @@ impl Directory<'_> {
             (Some(key), Some(certificate)) => Some(Pair { certificate, key }),
             _ => None,
         };
+        let fits = found.as_ref().map_or(Ok(false), |pair| fits(pair, &subject, &others, authority))?;
         let pair = match found {
             Some(pair) if access != Access::Issue => pair,
             None if access != Access::Issue => return Ok(None),
-            Some(pair) if self.is_valid(&pair, &subject, &others, authority)? => pair,
+            // A machine without the CA key leaves the renewal to one that has it.
+            Some(pair) if fits && (authority.key.is_none() || !self.is_due(&pair.certificate)?) => pair,
             old => {
                 let Some(signer) = authority.signer() else {
                     // The CA key may be unavailable because it is encrypted. Read it again to fail with that more
@@ -294,15 +302,21 @@ impl Directory<'_> {
                     return Err(TlsError::NoKey { key: self.key_path(), host: host.name.clone() });
                 };
                 // Do not revoke the old certificate in a routine replacement, because services keep using it until they
-                // restart. A replacement is routine if the certificate is due for renewal, or if the previous CA issued
-                // it.
-                if let Some(old) = old
-                    && (self.is_due(&old.certificate)? || !is_of(&old, authority)?)
+                // restart. A replacement is routine if it is a renewal, or if the previous CA issued the certificate.
+                if let Some(old) = &old
+                    && (fits || !is_of(old, authority)?)
                 {
                     self.drafts.push(self.copies.forget(&old.certificate)?);
-                    self.used.push(old.certificate);
+                    self.used.push(old.certificate.clone());
                 }
-                let issued = authority::issue(&signer, &subject, self.settings.validity, self.now)
+                self.replaces |= pem.exists();
+                // A renewal keeps the key, so that other copies of the directory can take the certificate from the host.
+                let issued = old
+                    .filter(|_| fits)
+                    .map_or_else(authority::new_host_key, |old| Ok(old.key))
+                    .and_then(|key| {
+                        authority::issue(&signer, &subject, key, self.settings.validity, self.now)
+                    })
                     .map_err(TlsError::library(format!("cannot issue the certificate for {}", host.name)))?;
                 // Write the key before the certificate. If a run is interrupted in between, the certificate does not
                 // match the key and is issued again.
@@ -323,30 +337,19 @@ impl Directory<'_> {
         Ok(end <= self.later(self.settings.renew_before))
     }
 
-    /// Whether a host's certificate can be kept. All of the following must hold:
-    /// - `authority` issued the certificate.
-    /// - The certificate matches its key and is not due for renewal.
-    /// - It covers all names in `subject`.
-    /// - It covers no name in `others`. Those DNS names mark the members of services, such as etcd, that this host does
-    ///   not run.
-    fn is_valid(
-        &self,
-        pair: &Pair,
-        subject: &Subject,
-        others: &Subject,
-        authority: &Authority,
-    ) -> Result<bool, TlsError> {
-        Ok(!self.is_due(&pair.certificate)?
-            && certificate::belongs(&pair.key, &pair.certificate)
-            && subject.missing(&pair.certificate).is_empty()
-            && others.missing(&pair.certificate).len() == others.names.len()
-            && is_of(pair, authority)?)
-    }
-
     fn later(&self, by: std::time::Duration) -> Timestamp {
         let by = SignedDuration::try_from(by).unwrap_or(SignedDuration::MAX);
         self.now.checked_add(by).unwrap_or(Timestamp::MAX)
     }
+}
+
+/// Whether a certificate is right for a host, apart from its dates: `authority` issued it for the key, and it covers all
+/// names in `subject` and none in `others`. Those mark the members of services, such as etcd, that the host does not run.
+fn fits(pair: &Pair, subject: &Subject, others: &Subject, authority: &Authority) -> Result<bool, TlsError> {
+    Ok(certificate::belongs(&pair.key, &pair.certificate)
+        && subject.missing(&pair.certificate).is_empty()
+        && others.missing(&pair.certificate).len() == others.names.len()
+        && is_of(pair, authority)?)
 }
 
 /// Whether the CA issued the certificate.

@@ -11,11 +11,13 @@ mod error;
 mod issued;
 mod pem;
 mod provided;
+mod renewed;
 mod revocation;
 mod revoked;
 
 pub use certificate::{end_of, has_ec_key, is_other_authority, trusts};
 pub use error::TlsError;
+pub use renewed::Renewed;
 pub use revocation::{Revocation, revived};
 
 use jiff::Timestamp;

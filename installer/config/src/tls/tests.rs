@@ -144,6 +144,58 @@ fn what_is_good_stays_and_what_is_due_is_renewed() {
 }
 
 #[test]
+fn by_default_each_run_leaves_certificates_for_five_years() {
+    let bench = Bench::new("");
+    for year in [0, 4, 5, 6, 37] {
+        let time = later(year * 365 * 24);
+        bench.issue(time);
+        let in_five_years = time.as_second() + 1827 * 24 * 3600;
+        bench.openssl(&format!("verify -attime {in_five_years} -CAfile tls/ca.pem tls/m.pem"));
+    }
+}
+
+#[test]
+fn a_preview_replaces_no_certificate() {
+    let bench = Bench::new(GENERATE);
+    let first = bench.issue(now());
+    let (inventory, mut due) = bench.resolved();
+    load(&inventory, &mut due, Access::Issue, later(21 * 24)).unwrap();
+    due.drafts.save_new().unwrap();
+    assert_ne!(pem(&due, "m"), pem(&first, "m"));
+    assert_eq!(fs_err::read_to_string(bench.path("tls/m.pem")).unwrap(), pem(&first, "m"));
+}
+
+#[test]
+fn a_host_keeps_the_certificate_that_another_operator_has_renewed() {
+    for has_key in [true, false] {
+        let (bench, colleague) = (Bench::new(GENERATE), Bench::new(GENERATE));
+        let (first, time, host) = (bench.issue(now()), later(21 * 24), "m".parse().unwrap());
+        assert!(
+            Command::new("cp")
+                .arg("-a")
+                .args([bench.path("tls"), colleague.path("")])
+                .status()
+                .unwrap()
+                .success()
+        );
+        if !has_key {
+            fs_err::remove_file(colleague.path("tls/ca.key")).unwrap();
+        }
+        let installed = bench.issue(time);
+        let (inventory, mut cluster) = colleague.resolved();
+        load(&inventory, &mut cluster, Access::Issue, time).unwrap();
+        for unfit in [pem(&first, "m"), pem(&installed, "a.example.com"), "text".to_owned()] {
+            assert!(cluster.renewed(&host, unfit.as_bytes(), time).is_none(), "{unfit}");
+        }
+        cluster.take_renewed(cluster.renewed(&host, pem(&installed, "m").as_bytes(), time).unwrap());
+        assert_eq!(pem(&cluster, "m"), pem(&installed, "m"));
+        cluster.drafts.save().unwrap();
+        let next = colleague.issue(time);
+        assert_eq!((pem(&next, "m"), &next.revoked), (pem(&installed, "m"), &installed.revoked));
+    }
+}
+
+#[test]
 fn only_a_host_whose_address_changed_gets_a_new_certificate() {
     let mut bench = Bench::new(GENERATE);
     let first = bench.issue(now());

@@ -194,11 +194,7 @@ fn external_services_are_used_like_installed_ones() {
     let relay = |inventory| file(inventory, "agent-1", "/etc/systemd/system/etcd-relay.service").unwrap();
     assert!(relay(EXTERNAL).contains(" --port=379 http://10.9.0.3:4001\n"), "{}", relay(EXTERNAL));
     let docker = "/etc/systemd/system/docker.service.d/calico-mesos.conf";
-    assert!(
-        file(EXTERNAL, "agent-1", docker)
-            .unwrap()
-            .contains("--cluster-store=etcd://10.9.0.3:4001${OTHER_ETCD_MEMBERS} ")
-    );
+    assert!(file(EXTERNAL, "agent-1", docker).unwrap().contains("--cluster-store=etcd://127.0.0.1:379 "));
     // An installed etcd beside an external ZooKeeper.
     let own = EXTERNAL.replace("[external.etcd]\nendpoints = [\"http://10.9.0.3:4001\"]\n", "");
     assert!(relay(&own).contains("/key.pem https://master-1:2379\n"), "{}", relay(&own));
@@ -266,17 +262,7 @@ fn programs_get_switches_and_proxies_as_they_read_them() {
     assert_eq!(option("?disable_tracing").as_deref(), Some("true"));
     assert_eq!(option("max_apps").as_deref(), Some("5"));
     assert!(option("disable_metrics").is_none() && option("?disable_metrics").is_none());
-    let docker =
-        |text: &str| file(text, "agent-1", "/etc/systemd/system/docker.service.d/calico-mesos.conf").unwrap();
-    // Docker would ask the proxy for etcd.
-    for (given, expected) in [
-        ("HTTP_PROXY = \"http://p:1\"", "HTTP_PROXY=http://p:1\"\nEnvironment=\"NO_PROXY=10.9.0.3\"\n#"),
-        ("NO_PROXY = \"a\"", "NO_PROXY=a,10.9.0.3\"\n#"),
-    ] {
-        let docker = docker(&text.replace("HTTPS_PROXY = \"http://p:1/%20\"", given));
-        assert!(docker.contains(expected), "{docker}");
-    }
-    let docker = docker(&text);
+    let docker = file(&text, "agent-1", "/etc/systemd/system/docker.service.d/calico-mesos.conf").unwrap();
     assert!(docker.contains("[Service]\nEnvironment=\"HTTPS_PROXY=http://p:1/%%20\"\n"), "{docker}");
 }
 

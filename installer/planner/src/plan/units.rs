@@ -6,10 +6,8 @@ use super::{
     Step, Stop, WriteFile,
 };
 use crate::ensemble::{self, Move};
-use crate::takeover::{Difference, differences};
 use config::desired::{DesiredHost, FirstStart, MOUNTS_DROP_IN, ManagedUnit, Setting};
 use config::tls;
-use facts::running::Program;
 use facts::{Facts, ImageDigests, SettingFacts, UnitFacts, problems};
 use model::diagnostic::commas;
 use model::{HostPath, UnitName};
@@ -164,7 +162,7 @@ fn of_unit(
             true
         }
         Some(now) => {
-            let mut reasons = changed_by_plan(unit, desired, facts, packages, files);
+            let mut reasons = changed_by_plan(unit, facts, packages, files);
             reasons.extend(gone(unit, desired, facts));
             reasons.extend(other_image(unit, facts));
             reasons.extend(unregistered(unit, facts));
@@ -224,13 +222,7 @@ fn first_start<'a>(unit: &'a ManagedUnit, facts: &Facts) -> Option<&'a FirstStar
 }
 
 /// The reasons to restart the unit: one for each file or package that it uses and that the plan changes.
-fn changed_by_plan(
-    unit: &ManagedUnit,
-    desired: &DesiredHost,
-    facts: &Facts,
-    packages: &[Step],
-    files: &[Step],
-) -> Vec<String> {
+fn changed_by_plan(unit: &ManagedUnit, facts: &Facts, packages: &[Step], files: &[Step]) -> Vec<String> {
     let mut reasons = Vec::new();
     for step in packages {
         let Action::Packages(transaction) = &step.action else { continue };
@@ -242,8 +234,7 @@ fn changed_by_plan(
             concerned.filter(|name| unit.ends_tasks.is_none() || !transaction.same_contents.contains(name));
         reasons.extend(concerned.map(|name| format!("package {name} changes")));
     }
-    let is_settled = runs_as_planned(unit, desired, facts);
-    for step in files.iter().filter(|step| !is_settled || !step.file().is_some_and(is_unit_file)) {
+    for step in files {
         match &step.action {
             Action::WriteFile(file) if reads(unit, &file.path) && outdates(file, facts) => {
                 reasons.push(format!("{} changes", file.path))
@@ -255,18 +246,6 @@ fn changed_by_plan(
         }
     }
     reasons
-}
-
-/// Whether the unit is the site's Docker, and runs with the settings that its new drop-in gives it. Its next start then
-/// suffices: Docker ignores Calico's variables, and only overlay networks need `cluster-advertise`.
-fn runs_as_planned(unit: &ManagedUnit, desired: &DesiredHost, facts: &Facts) -> bool {
-    let can_wait = |Difference { setting, .. }: &Difference| {
-        setting == "cluster-advertise"
-            || ["$CALICO_", "$ETCD_", "$OTHER_ETCD_MEMBERS"].iter().any(|prefix| setting.starts_with(prefix))
-    };
-    unit.name.as_str() == Program::Docker.unit()
-        && facts.running.services.contains_key(&Program::Docker)
-        && differences(desired, facts).iter().filter(|it| it.program == Program::Docker).all(can_wait)
 }
 
 /// Whether this write requires a restart of the units that have read the file's current content.

@@ -130,7 +130,7 @@ fn is_derived(desired: &DesiredHost, program: Program, setting: &str, running: &
         | "credentials"
         | "mesos_authentication_principal"
         | "mesos_authentication_secret_file" => has_secrets(desired),
-        "containerizers" | "$NO_PROXY" | "$no_proxy" => items(running, ',').is_subset(&items(planned, ',')),
+        "containerizers" => items(running, ',').is_subset(&items(planned, ',')),
         "$HOSTNAME" | "myid" => running.is_empty(),
         "isolation" => items(&format!("{running},{NETWORK_ISOLATOR}"), ',') == items(planned, ','),
         "peer port" | "election port" => running.is_empty() || planned.is_empty(),
@@ -162,7 +162,7 @@ fn wiring(program: Program) -> &'static str {
             "$ETCD_* $LIBPROCESS_ADVERTISE_IP $LIBPROCESS_IP $MESOS_NATIVE_* advertise_ip ip_discovery_command"
         }
         Program::Marathon => "$LIBPROCESS_ADVERTISE_IP $LIBPROCESS_IP $MESOS_NATIVE_* hostname",
-        Program::Docker => "$CALICO_* $ETCD_* $OTHER_ETCD_MEMBERS cluster-advertise",
+        Program::Docker => "$CALICO_* $ETCD_* cluster-advertise",
         Program::CalicoNode | Program::CalicoLibnetwork => "$ETCD_* $FELIX_ETCD* $IP",
     }
 }

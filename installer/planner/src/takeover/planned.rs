@@ -89,7 +89,7 @@ fn zookeeper(desired: &DesiredHost) -> Settings {
 
 fn docker(desired: &DesiredHost) -> (Vec<String>, Settings) {
     let unit = text(desired, "/etc/systemd/system/docker.service.d/calico-mesos.conf");
-    let unit = unit.replace("${OTHER_ETCD_MEMBERS}", "").replace("%%", "%").replace("$$", "$");
+    let unit = unit.replace("%%", "%").replace("$$", "$");
     let words = |directive: &str| -> Vec<String> {
         let values = unit.lines().filter_map(|line| shlex::split(line.strip_prefix(directive)?));
         values.flatten().filter(|word| !word.starts_with('$')).collect()

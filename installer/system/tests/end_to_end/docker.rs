@@ -109,7 +109,7 @@ fn docker_alone(lab: &Lab) {
         lab.on(agent, "! rpm -q net-modules");
         assert_eq!(lab.on(agent, "cat /etc/mesos-slave/containerizers"), "mesos,docker");
         let info = lab.on(agent, "docker info 2>/dev/null");
-        assert!(info.contains("Cluster Store: etcd://master-1:2379"), "{info}");
+        assert!(info.contains("Cluster Store: etcd://127.0.0.1:379"), "{info}");
         let names = lab.on(agent, "docker ps --format '{{.Names}}' | sort | xargs");
         assert_eq!(names, "calico-libnetwork calico-node");
         assert!(lab.on(agent, "docker logs calico-node").contains("Calico node started successfully"));

@@ -31,7 +31,7 @@ fn a_host_that_is_everything_with_tls_and_a_mesos_of_its_own() {
     lab.assert_runs("master-1", &["mesos-master", "mesos-slave", "docker", "calico", "etcd"], &["docker"]);
     assert_eq!(lab.on("master-1", found), installed, "they were not touched");
     let info = lab.on("master-1", "docker info 2>/dev/null");
-    assert!(info.contains("Cluster Store: etcd://master-1:2379"), "{info}");
+    assert!(info.contains("Cluster Store: etcd://127.0.0.1:379"), "{info}");
 
     // The network module also fits this Mesos.
     lab.set("cluster", "containerizers", vec!["mesos".to_owned(), "docker".to_owned()]);

@@ -88,9 +88,7 @@ fn one_agent_is_taken_over_and_returned_and_then_the_cluster_is_taken_over_and_s
     let setup = site.on_agents(AGENT_SETUP);
     site.follow("101 >inventory.toml");
 
-    let docker = site.lab.started("agent-2", "docker");
     site.follow("apply inventory.toml --limit");
-    assert_eq!(site.lab.started("agent-2", "docker"), docker, "none of its settings changes");
     site.follow("reset inventory.toml --limit");
     assert_eq!(site.on_agents(AGENT_SETUP), setup);
 

@@ -23,8 +23,6 @@ client.stop()"#;
 #[test]
 fn members_come_and_go_and_all_data_stays() {
     let mut lab = Lab::up("members", 5, 1);
-    // Docker restarts when it gets another member of etcd, and no other agent could take its task.
-    lab.set("rollout", "drain", "never");
     // Marathon and Mesos-DNS come, go and move with the third master.
     for master in ["master-2", "master-4", "master-5"] {
         lab.set_roles(master, &["zookeeper", "etcd", "mesos-master", "state-copy"]);

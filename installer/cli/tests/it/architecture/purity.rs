@@ -57,7 +57,7 @@ const OUTSIDE: &[&str] = &[
     "std::io::stdout",
     "std::io::stderr",
     "jiff::Timestamp::now",
-    "jiff::Zoned::now",
+    "jiff::ZonedDateTime::now",
     "local",
     "rayon",
     "rustix",

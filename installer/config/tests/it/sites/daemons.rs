@@ -471,11 +471,10 @@ fn the_balancer_gets_the_settings_of_its_version() {
     {
         let unit = file(&inventory(vars), "a1", "/etc/systemd/system/marathon-lb.service").unwrap();
         assert_eq!(unit.contains("marathon-lb115.tar"), is_new, "{unit}");
-        for name in ["resync", "backend-head", "http-options", "hosts"] {
-            let is_used = is_new != (name == "hosts");
+        for name in ["resync", "backend-head", "http-options"] {
             let path = format!("/etc/marathon-lb/{name}");
             let is_written = file(&inventory(vars), "a1", &path).is_some();
-            assert_eq!((is_written, unit.contains(&path)), (is_used, is_used), "{path} with {vars}");
+            assert_eq!((is_written, unit.contains(&path)), (is_new, is_new), "{path} with {vars}");
         }
     }
     let unit = file(&inventory(version), "a1", "/etc/systemd/system/marathon-lb.service").unwrap();

@@ -1,4 +1,4 @@
-//! Docker knows all members of etcd, and restarts only if it could lose them.
+//! Docker reaches etcd through the relay, so changes of etcd restart no container.
 
 use super::{Bench, INVENTORY};
 use config::desired::DesiredHost;
@@ -15,7 +15,8 @@ fn agent(directory: &tempfile::TempDir, masters: &[(&str, u8)]) -> DesiredHost {
         format!(r#"{{ name = "{name}", address = "10.0.0.{place}", roles = ["master"] }},"#)
     };
     let hosts: String = masters.iter().map(host).collect();
-    let inventory = INVENTORY.replace(&host(&("m1", 1)), &hosts);
+    let inventory =
+        INVENTORY.replace(&host(&("m1", 1)), &hosts).replace(r#""agent""#, r#""agent", "marathon-lb""#);
     let bench = Bench::secured(&inventory, directory.path().to_str().unwrap());
     let mut agent = bench.desired.into_iter().find(|desired| desired.host.as_str() == "a1").unwrap();
     agent.packages.clear();
@@ -33,25 +34,25 @@ fn restarts_docker(before: &DesiredHost, after: &DesiredHost) -> bool {
     plan.restarts().any(|unit| unit.as_str() == "docker.service")
 }
 
-/// The member that the drop-in names.
-fn own_member(agent: &DesiredHost) -> &str {
-    let (_, rest) = agent.files[&path(DROP_IN)].content.split_once("etcd://").unwrap();
-    rest.split_once(':').unwrap().0
-}
-
 #[test]
-fn docker_is_restarted_only_if_its_own_member_changes() {
-    let directory = tempfile::tempdir().unwrap();
+fn other_masters_and_certificates_restart_the_relay_and_no_container() {
+    let (directory, other_authority) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let three = [("m1", 1), ("m2", 2), ("m3", 3)];
     let before = agent(&directory, &three);
-    let members = &before.files[&path("/etc/docker/etcd-members")].content;
-    for (name, _) in three {
-        let is_own = name == own_member(&before);
-        assert_eq!(members.contains(&format!(",{name}:2379")), !is_own, "{}", &**members);
-        let moved = three.map(|(other, place)| (other, if other == name { 9 } else { place }));
-        assert_eq!(restarts_docker(&before, &agent(&directory, &moved)), is_own, "{name} moves");
-        let alone: Vec<_> = three.into_iter().filter(|(other, _)| *other == name).collect();
-        assert_eq!(restarts_docker(&before, &agent(&directory, &alone)), !is_own, "only {name} stays");
+    let host = MemoryHost::settled(&before, "t", [10, 0, 0, 11].into());
+    let shrunk = three.map(|master| agent(&directory, &[master]));
+    let others = [agent(&directory, &[("m4", 4), ("m5", 5), ("m6", 6)]), agent(&other_authority, &three)];
+    for after in shrunk.iter().chain(&others) {
+        let plan = plan(after, &host.facts(&FactsQuery::about(after)), None).unwrap();
+        let restarts = Vec::from_iter(plan.restarts().map(|unit| unit.as_str()));
+        assert!(restarts.contains(&"etcd-relay.service"), "{restarts:?}");
+        assert!(
+            !restarts.contains(&"docker.service") && !restarts.contains(&"calico.service"),
+            "{restarts:?}"
+        );
+        // Another directory also has another password for Marathon.
+        let credentials = |host: &DesiredHost| host.files[&path("/etc/marathon-lb/credentials")].digest();
+        assert_eq!(restarts.contains(&"marathon-lb.service"), credentials(&before) != credentials(after));
     }
 }
 

@@ -23,7 +23,7 @@ fn calico() {
     calicoctl_asks_docker(&lab);
     felix_ends_without_a_scheme(&lab);
     a_start_writes_the_directories_of_pools_and_missing_defaults(&lab);
-    confd_asks_the_members_themselves_unless_told_not_to(&lab);
+    confd_stays_with_the_relay_even_if_it_asks_for_the_members(&lab);
     confd_signals_every_process_with_bird_in_its_name(&mut lab, hosts);
     bird_names_a_peer_by_its_address(&lab);
 
@@ -112,12 +112,15 @@ fn a_start_writes_the_directories_of_pools_and_missing_defaults(lab: &Lab) {
     on(lab, "agent-1", "etcd calico/v1/ipam/v6/pool | grep '\"dir\":true'");
 }
 
-fn confd_asks_the_members_themselves_unless_told_not_to(lab: &Lab) {
+fn confd_stays_with_the_relay_even_if_it_asks_for_the_members(lab: &Lab) {
     let (file, restart) = ("/etc/calico-confd/confd.toml", format!("{NODE} sv kill /etc/service/confd"));
-    let tried = &format!("grep -F {}:2379 /var/log/calico/confd/current", lab.address(101));
-    lab.eventually_on("agent-1", "confd", &format!("{NODE} sv status /etc/service/confd | grep ^run"));
-    lab.on("agent-1", &format!("! {tried} && mv {file} /root/ && {restart}"));
-    lab.eventually_on("agent-1", "a connection past the relay", tried);
+    let tried = format!("grep -F {}:2379 /var/log/calico/confd/current", lab.address(101));
+    let members = lab.on("agent-1", "curl -sSf http://127.0.0.1:379/v2/members");
+    assert!(members.ends_with(r#""clientURLs": ["http://127.0.0.1:379"]}]}"#), "{members}");
+    lab.on("agent-1", &format!("mv {file} /root/ && {restart}"));
+    let has_run = format!("{NODE} sv status /etc/service/confd | grep -E '^run.* ([3-9]|[0-9][0-9]+)s(;|$)'");
+    lab.eventually_on("agent-1", "confd", &has_run);
+    lab.on("agent-1", &format!("! {tried}"));
     lab.on("agent-1", &format!("mv /root/confd.toml {file} && {restart}"));
 }
 
