@@ -6,9 +6,9 @@ use std::path::Path;
 const VARIABLE: &str = "CALICO_MESOS_INSTALL_TEST_TOOL";
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    // It has the form PROFILE/build/CRATE/out.
+    // It has the form PROFILE/build/CRATE/HASH/out.
     let out_dir = std::env::var("OUT_DIR")?;
-    let profile_dir = Path::new(&out_dir).ancestors().nth(3).ok_or("OUT_DIR has an unknown form")?;
+    let profile_dir = Path::new(&out_dir).ancestors().nth(4).ok_or("OUT_DIR has an unknown form")?;
     println!("cargo::rustc-env=PROFILE_DIR={}", profile_dir.display());
     let given = std::env::var_os(VARIABLE).filter(|path| !path.is_empty());
     let tool = given.map_or_else(|| profile_dir.join("calico-mesos-install"), Into::into);

@@ -1,5 +1,5 @@
 //! What ran on a host before its first run, and whether it still does. This is for the faults that no check foresees,
-//! so it knows no layout: it compares the agent's ID, the containers and the listening ports.
+//! so it knows no layout: it compares the agent's ID, the containers and the listening ports, and looks for crashes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -148,7 +148,8 @@ impl Baseline {
     }
 
     pub fn compare(&self, now: &Workload, stage: Stage) -> Comparison {
-        let mut found = Comparison::default();
+        let crashes = now.crashed.iter().map(|daemon| format!("{daemon:.30} crashed during the run"));
+        let mut found = Comparison { harm: crashes.collect(), missing: Vec::new() };
         match (&self.agent_id, now.agent_id.as_deref()) {
             (None, _) => {}
             (Some(before), Some(id)) if before == id => {}
@@ -232,6 +233,14 @@ mod tests {
         );
         assert_eq!(compare(true, |it| (it.is_running, it.started, it.exit_code) = (false, 1006, 1)), (1, 0));
         assert_eq!(compare(false, |it| (it.is_running, it.exit_code) = (false, 1)), (0, 1));
+    }
+
+    #[test]
+    fn a_daemon_that_crashed_and_returned_is_harm() {
+        let before = Workload { containers: vec![job(|_| {})], ..Workload::default() };
+        let now = Workload { crashed: vec!["marathon".to_owned()], ..before.clone() };
+        let found = Baseline::of(&before).unwrap().compare(&now, Stage::Underway);
+        assert_eq!(found.harm, ["marathon crashed during the run"]);
     }
 
     #[test]

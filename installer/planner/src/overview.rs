@@ -152,7 +152,10 @@ fn pool_change(cluster: &Cluster, subject: &Subject<'_>) -> Option<SettingChange
 
 fn killed_tasks(cluster: &Cluster, subject: &Subject<'_>, plan: &HostPlan) -> BTreeSet<String> {
     let Some(interruption) = Interruption::of(plan, cluster, subject.desired, subject.facts) else {
-        return BTreeSet::new();
+        return crate::plan::stranded(plan, subject.desired, subject.facts)
+            .into_iter()
+            .map(str::to_owned)
+            .collect();
     };
     let tasks = subject.facts.running.tasks.iter();
     let killed = tasks.filter(|task| interruption.kills(&task.executor, task.is_checkpointed));

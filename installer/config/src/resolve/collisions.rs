@@ -313,7 +313,7 @@ pub(super) fn directories(cluster: &Cluster, host: &ClusterHost, diagnostics: &m
             if can_be_allowed {
                 help = format!("{help}; to keep an existing directory, set `{ALLOWS_TMP} = true`");
             } else {
-                help += "; if the service has data there, stop it on one host at a time, move the directory, \
+                help += "; if the service has data there, stop it on one host at a time (a single one is down meanwhile), move the directory, \
                          change the path in its own configuration, and start it";
             }
             diagnostics.push(Diagnostic::new(&value.place, message).help(help));

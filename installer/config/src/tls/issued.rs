@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind::{PermissionDenied, ReadOnlyFilesystem};
 use std::sync::Arc;
+use std::time::Duration;
 
 use camino::{Utf8Path, Utf8PathBuf};
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 use local::Lock;
 use openssl::x509::X509;
 use secrecy::SecretString;
@@ -250,7 +251,7 @@ impl Directory<'_> {
                 key
             }
             (Some(key), Some(certificate)) if certificate::belongs(&key, &certificate) => {
-                if access != Access::Issue || !self.is_due(&certificate)? {
+                if access != Access::Issue || !self.ends_within(self.settings.renew_before, &certificate)? {
                     return Ok(Some(Authority { certificate, key: Some(key) }));
                 }
                 self.replaces = true;
@@ -289,11 +290,12 @@ impl Directory<'_> {
             _ => None,
         };
         let fits = found.as_ref().map_or(Ok(false), |pair| fits(pair, &subject, &others, authority))?;
+        // A machine without the CA key leaves a renewal to one that has it, until the certificate expires.
+        let margin = if authority.key.is_some() { self.settings.renew_before } else { Duration::ZERO };
         let pair = match found {
             Some(pair) if access != Access::Issue => pair,
             None if access != Access::Issue => return Ok(None),
-            // A machine without the CA key leaves the renewal to one that has it.
-            Some(pair) if fits && (authority.key.is_none() || !self.is_due(&pair.certificate)?) => pair,
+            Some(pair) if fits && !self.ends_within(margin, &pair.certificate)? => pair,
             old => {
                 let Some(signer) = authority.signer() else {
                     // The CA key may be unavailable because it is encrypted. Read it again to fail with that more
@@ -331,15 +333,9 @@ impl Directory<'_> {
         Ok(Some(pair))
     }
 
-    /// Whether a certificate is close enough to expiry to be renewed.
-    fn is_due(&self, certificate: &X509) -> Result<bool, TlsError> {
+    fn ends_within(&self, margin: Duration, certificate: &X509) -> Result<bool, TlsError> {
         let end = certificate::end(certificate).map_err(TlsError::library("cannot read a certificate"))?;
-        Ok(end <= self.later(self.settings.renew_before))
-    }
-
-    fn later(&self, by: std::time::Duration) -> Timestamp {
-        let by = SignedDuration::try_from(by).unwrap_or(SignedDuration::MAX);
-        self.now.checked_add(by).unwrap_or(Timestamp::MAX)
+        Ok(self.now.checked_add(margin).ok().is_none_or(|limit| end <= limit))
     }
 }
 

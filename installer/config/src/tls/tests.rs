@@ -347,7 +347,7 @@ fn a_damaged_or_half_authority_is_never_replaced() {
     bench.issue(now());
     let key = fs_err::read(bench.path("tls/ca.key")).unwrap();
     fs_err::remove_file(bench.path("tls/ca.key")).unwrap();
-    assert!(matches!(bench.load(Access::Issue, later(25 * 24)), Err(TlsError::NoKey { .. })));
+    assert!(matches!(bench.load(Access::Issue, later(31 * 24)), Err(TlsError::NoKey { .. })));
     fs_err::copy(bench.path("tls/m.key"), bench.path("tls/ca.key")).unwrap();
     assert!(matches!(bench.load(Access::Issue, now()), Err(TlsError::HalfAnAuthority { .. })));
     local::replace(&bench.path("tls/ca.key"), b"not a key", 0o600).unwrap();
@@ -401,7 +401,7 @@ fn an_encrypted_authority_is_named_as_such_and_nobody_is_asked() {
     bench.openssl("pkey -in tls/ca.key -aes256 -passout pass:secret -out tls/encrypted.key");
     fs_err::rename(bench.path("tls/encrypted.key"), bench.path("tls/ca.key")).unwrap();
     assert!(bench.load(Access::Read, now()).is_ok() && bench.load(Access::Issue, now()).is_ok());
-    let error = bench.load(Access::Issue, later(25 * 24)).unwrap_err();
+    let error = bench.load(Access::Issue, later(31 * 24)).unwrap_err();
     assert!(matches!(error, TlsError::Encrypted { .. }), "{error}");
 }
 

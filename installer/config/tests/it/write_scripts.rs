@@ -1,5 +1,6 @@
 //! The scripts that change a cluster's data, as the tool sends them, against real etcd and ZooKeeper.
 
+mod balancer;
 mod calico;
 mod etcd;
 mod firewall;

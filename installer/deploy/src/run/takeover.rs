@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::{Operator, Run};
 use crate::event::Event;
 use crate::host::{Host, HostError};
-use config::desired::DesiredHost;
+use config::desired::{DesiredHost, ManagedUnit};
 use facts::running::{Program, Running};
 use facts::{Facts, FactsQuery};
 use planner::overview::Overview;
@@ -33,7 +33,14 @@ pub(super) fn read_running(
         let program = Program::of_unit(unit.name.as_str());
         program.is_some_and(|program| unit.role.as_str() == program.role() && is_foreign(program, facts))
     });
-    if takes_over {
+    // The site's daemon may hold the port from another unit.
+    let is_displaced = |unit: &ManagedUnit| {
+        let is_held = |port: u16| facts.environment.listeners.iter().any(|it| !it.udp && it.port == port);
+        Program::of_unit(unit.name.as_str()).is_some_and(|program| is_foreign(program, facts))
+            && !facts.is_running(&unit.name)
+            && unit.health.iter().any(|check| is_held(check.port))
+    };
+    if takes_over || desired.units.iter().any(is_displaced) {
         let mut running = Running::read(|questions| host.ask(questions, Duration::ZERO))?;
         running.services.retain(|program, _| is_foreign(*program, facts));
         facts.running = Arc::new(running);

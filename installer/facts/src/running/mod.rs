@@ -70,6 +70,8 @@ pub struct Service {
     pub settings: Settings,
     /// The settings that the program reports, including its defaults.
     pub effective: Settings,
+    /// Whether the program runs as its usual package starts it. See [`Program::is_packaged`].
+    pub is_packaged: bool,
     /// Known only for a Marathon that does not run as root.
     pub user: Option<String>,
     /// Known only for Mesos, etcd and Docker.
@@ -142,6 +144,12 @@ impl Running {
         self.named(configured.chain(self.peers.iter().chain(members).cloned()))
     }
 
+    /// Where the host itself reaches its etcd.
+    pub fn etcd_endpoint(&self) -> Option<(Option<Ipv4Addr>, u16)> {
+        let service = self.services.get(&Program::Etcd).map(calico::endpoint);
+        service.or_else(|| self.containers.get(&Program::Etcd)?.endpoint)
+    }
+
     pub fn marathon_hosts(&self) -> Vec<Peer> {
         self.named(self.marathons.iter().cloned())
     }
@@ -160,8 +168,7 @@ impl Running {
         let endpoint = |program: Program| match (program, self.services.get(&program)) {
             (Program::MesosMaster, Some(master)) => Some((mesos::endpoint(master, 5050), mesos::MASTER)),
             (Program::MesosAgent, Some(agent)) => Some((mesos::endpoint(agent, 5051), mesos::AGENT)),
-            (Program::Etcd, Some(etcd)) => Some((calico::endpoint(etcd), calico::ETCD)),
-            (Program::Etcd, None) => Some((self.containers.get(&program)?.endpoint?, calico::ETCD)),
+            (Program::Etcd, _) => Some((self.etcd_endpoint()?, calico::ETCD)),
             _ => None,
         };
         let mut requests = Vec::new();

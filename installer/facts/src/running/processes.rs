@@ -107,6 +107,7 @@ fn add_process(running: &mut Running, process: &Items<'_>, inherited: &Settings)
     let package = process.text("package").lines().find_map(|line| line.split_once('='));
     let mut service = Service {
         unit,
+        is_packaged: program.is_packaged(&words, process.text("user")),
         settings: settings(program, &words, &variables),
         package: package.and_then(|(name, _)| name.parse().ok()),
         version: package.and_then(|(_, version)| version.parse().ok()),

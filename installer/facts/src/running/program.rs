@@ -87,6 +87,21 @@ impl Program {
         }
     }
 
+    /// Whether a command line runs the files of Mesosphere's, the distribution's or the tool's package, as that
+    /// package's user. Docker stays installed, so any package will do.
+    pub fn is_packaged(self, words: &[String], user: &str) -> bool {
+        let paths: &[&str] = match self {
+            Self::ZooKeeper if user == "zookeeper" => &["/usr/share/zookeeper/"],
+            Self::ZooKeeper if ["", "root"].contains(&user) => &["/opt/mesosphere/zookeeper/"],
+            Self::ZooKeeper => &[],
+            Self::Etcd => &["/usr/bin/etcd", "/bin/etcd"],
+            Self::MesosMaster | Self::MesosAgent => &["/usr/sbin/mesos-", "/sbin/mesos-"],
+            Self::Marathon => &["/usr/bin/marathon", "/usr/share/marathon/", "/usr/libexec/marathon/"],
+            Self::Docker | Self::CalicoNode | Self::CalicoLibnetwork => return true,
+        };
+        words.iter().any(|word| paths.iter().any(|path| word.starts_with(path)))
+    }
+
     pub(super) fn is_java(self) -> bool {
         matches!(self, Self::Marathon | Self::ZooKeeper)
     }

@@ -47,6 +47,8 @@ pub struct Workload {
     pub addresses: BTreeSet<(String, IpAddr)>,
     /// The content of [`BASELINE_MARK`].
     pub baseline: Option<String>,
+    /// The cluster's daemons that have crashed since that file was written.
+    pub crashed: Vec<String>,
 }
 
 /// A running Docker daemon.
@@ -129,6 +131,7 @@ impl Workload {
             agent_id: items.0.get("agent").map(last_part),
             addresses: items.get("addresses").lines().filter_map(address).take(MOST).collect(),
             baseline: items.0.get("baseline").cloned(),
+            crashed: items.get("crashed").lines().take(8).map(str::to_owned).collect(),
         })
     }
 

@@ -62,6 +62,15 @@ listeners() {
     done
 }
 
+# crashes: the cluster's daemons that a fault has ended since the baseline was stored. systemd restarts them, which hides it.
+crashes() {
+    local unit since
+    since=$(date -r "$pending/baseline" '+%F %T')
+    for unit in zookeeper etcd mesos-master marathon mesos-slave; do
+        ! journalctl -q -o cat --since "$since" _PID=1 "UNIT=$unit.service" | grep -qE 'status=[0-9]+/(ABRT|SEGV|BUS|ILL)' || echo "$unit"
+    done
+}
+
 # With docker.socket, a request would start the daemon.
 if systemctl is-active -q docker.service; then
     for event in Exit Enter; do date -d "$(property docker.service "Active${event}Timestamp")" +%s || echo 0; done | item docker
@@ -82,5 +91,5 @@ fi
 item ephemeral-ports </proc/sys/net/ipv4/ip_local_port_range
 for name in $names; do timeout 2 getent ahostsv4 "$name" | sed "s/ .*/ $name/"; done | item addresses
 [ ! -e "$pending/containers" ] || item stopped <"$pending/containers"
-[ ! -e "$pending/baseline" ] || item baseline <"$pending/baseline"
+[ ! -e "$pending/baseline" ] || { item baseline <"$pending/baseline" && crashes | item crashed; }
 echo end

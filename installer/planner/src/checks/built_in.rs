@@ -3,9 +3,9 @@
 use super::Command::{self, Apply, Reboot, Reset, Restore, Rollback, Status, Verify};
 use super::{
     Check, Input, Problem, architecture, clock, containers, data_space, downgrade, etcd_upgrade, firewall,
-    flags, frameworks, host, identity, images, left_out, membership, mounts, moved_data, other_clusters,
-    peers, policy, ports, protections, remaining, repositories, requirements, restore, running_apps, secrets,
-    security, source_address, tls, transaction, undo, unit_files, update, work_dir,
+    flags, frameworks, host, identity, images, layout, left_out, membership, mounts, moved_data,
+    other_clusters, peers, policy, ports, protections, remaining, repositories, requirements, restore,
+    running_apps, secrets, security, source_address, tls, transaction, undo, unit_files, update, work_dir,
 };
 use facts::finding::{Finding, Level};
 
@@ -47,6 +47,17 @@ pub(super) enum Judge {
 /// The built-in checks, in the order in which their results are printed. Role files can add to them with `[[requires]]`
 /// entries. An entry that uses the name of a built-in check extends that check; any other name defines a new check.
 pub(super) const BUILT_IN: &[BuiltIn] = &[
+    BuiltIn {
+        name: layout::LAYOUT,
+        about: "each daemon that the run takes over runs from its usual package and unit, and an etcd has Calico's \
+             records (no other check runs if this one fails)",
+        looks_at: "the running programs, with their units, command lines and users",
+        why: "the daemon would run beside its replacement, or the replacement would start on unknown data",
+        remedy: "use `[external.*]` or `init --import --calico-only`, or install a new cluster",
+        level: Level::Failed,
+        commands: &[Apply],
+        judge: Judge::Facts(layout::unknown),
+    },
     BuiltIn {
         name: "ownership",
         about: "the host was not installed for another cluster or under another name, and the local secrets \
@@ -93,7 +104,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         looks_at: "the files in `systemd/system` under `/etc`, `/run`, `/usr/local/lib` and `/usr/lib`, and the \
                    running programs",
         why: "the service would run another program, or with other settings and data",
-        remedy: "add the running values to the inventory, or stop the old service and move its unit file away",
+        remedy: "add the running values to the inventory, or move the unit file away and leave the service running",
         level: Level::Excluded,
         commands: &[Apply, Restore],
         judge: Judge::Facts(unit_files::foreign),
@@ -259,7 +270,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         about: "the ports of the host's services are not used by other programs",
         looks_at: "the processes that listen on these ports, and the systemd units that they belong to",
         why: "a service whose port is taken fails to start, and systemd would restart it endlessly",
-        remedy: "stop the other program, or configure another port for the service",
+        remedy: "configure another port for the service, or stop the other program unless a running cluster needs it",
         level: Level::Excluded,
         commands: &[Apply, Restore],
         judge: Judge::Facts(ports::ports),
@@ -588,7 +599,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     },
     BuiltIn {
         name: "containers",
-        about: "Docker's restart deletes no container for good, and stops none that serves an `[external.*]` \
+        about: "Docker's restart deletes no container for good, kills no task of a site's stopped agent, and stops no container that serves an `[external.*]` \
              endpoint (with `live-restore`, containers keep running)",
         looks_at: "the containers outside Mesos, their ports, and the units that run them",
         why: "a container with `--rm` cannot be started again, and the cluster needs its external services \

@@ -2,8 +2,11 @@
 
 use super::{Input, Problem, Subject};
 use crate::plan::containers::{Cause, Fate, cause, fates, served_by};
+use crate::plan::stranded;
+use config::inventory::Drain;
 use config::resolve::Member;
 use facts::running::Program;
+use model::diagnostic::few;
 
 const CONSENT: &str = "pass `--skip-check containers`";
 
@@ -15,6 +18,13 @@ pub(super) fn containers(input: &Input<'_>) -> Vec<Problem> {
             continue;
         }
         problems.extend(unknown(subject));
+        let tasks = stranded(plan, subject.desired, subject.facts);
+        if !tasks.is_empty() && input.cluster.rollout.drain != Drain::Never {
+            problems.push(subject.exclude(
+                format!("Docker's restart would kill tasks that cannot be moved, since their agent is stopped: {}", few(tasks)),
+                "Start the agent, and run the command again. To kill the tasks, pass `--no-drain`.",
+            ));
+        }
         for (container, fate) in fates(plan, subject.desired, subject.facts) {
             let name = &container.name;
             if fate == Fate::Deleted {

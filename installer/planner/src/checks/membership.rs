@@ -231,8 +231,9 @@ fn wrong_data_directory(input: &Input<'_>, ensemble: &Roster<'_>) -> Vec<Problem
     let seen =
         format!("{} is running with a data directory other than the inventory's {directories}", role.name);
     let remedy = format!(
-        "Set {directories} to the directory that the service uses. To move the data, stop the service, \
-         move the directory, and run the command again."
+        "Set {directories} to the directory that the service uses. To move the data instead, stop the service \
+         on one host at a time, move the directory, and run the command again. A single member is down meanwhile, and \
+         Marathon needs a restart after ZooKeeper's outage."
     );
     let empty = ensemble.empty().into_iter().filter_map(|member| input.subject(&member.name));
     empty.filter(|subject| has_data(subject)).map(|subject| subject.exclude(&seen, &remedy)).collect()
@@ -303,7 +304,7 @@ pub(super) fn left(input: &Input<'_>) -> Vec<Problem> {
         let remedy = format!(
             "Keep these hosts in the inventory with `roles = []` for one more run, so that the tool stops \
              the service in the right order. Alternatively, stop it on one host at a time with `systemctl \
-             disable --now {units}`. Then run the command again."
+             disable --now {units}`, which costs the quorum unless the other members are a majority. Then run the command again."
         );
         (!running.is_empty()).then(|| asked.problem(Level::Failed, seen, remedy))
     };

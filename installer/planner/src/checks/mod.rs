@@ -24,6 +24,7 @@ pub mod frameworks;
 mod host;
 mod identity;
 mod images;
+mod layout;
 mod left_out;
 mod membership;
 mod mounts;
@@ -241,6 +242,10 @@ pub fn run(input: &Input<'_>, command: Command, skip: &BTreeSet<&str>) -> Vec<Fi
             }
         }
         findings.extend(cap_per_host(problems).into_iter().map(|problem| problem.finding(&check.name)));
+        // The later checks would advise changes to daemons that the run must leave alone.
+        if findings.last().is_some_and(|last| last.name == layout::LAYOUT && last.level == Level::Failed) {
+            break;
+        }
     }
     findings
 }

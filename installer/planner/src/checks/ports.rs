@@ -10,6 +10,9 @@ use model::PortRange;
 /// Resolvers can use no other port, so moving a name server does not help.
 const DNS: u16 = 53;
 
+const KEEP: &str = "Do not stop a daemon of a running cluster, whose tasks would be lost: see \
+     docs/existing-clusters.md#layouts.";
+
 pub(super) fn ports(input: &Input<'_>) -> Vec<Problem> {
     input.hosts.iter().flat_map(|subject| of_host(input, subject)).collect()
 }
@@ -61,7 +64,8 @@ fn held(subject: &Subject<'_>, unit: &ManagedUnit, ports: PortRange, listener: &
         return subject.exclude(
             format!("the container calico-node uses port {}, and {} did not start it", listener.port, unit.name),
             "Disable any unit that starts the container, and run `docker rm -f calico-node` just before `apply`. \
-             Calico's records stay.",
+             Calico's records stay, but the host's tasks with their own addresses are unreachable until the run starts \
+             its node.",
         );
     }
     let holder = listener.process.as_ref().and_then(|process| process.unit.as_deref());
@@ -79,7 +83,7 @@ fn held(subject: &Subject<'_>, unit: &ManagedUnit, ports: PortRange, listener: &
         return subject.exclude(
             format!("a container is listening on port {}, which {} needs", listener.port, unit.name),
             format!(
-                "{keep} To free the port, stop the container, or give `{role}` another port in `[vars]`."
+                "{keep} To free the port, stop the container, or give `{role}` another port in `[vars]`. {KEEP}"
             ),
         );
     }
@@ -112,6 +116,6 @@ fn held(subject: &Subject<'_>, unit: &ManagedUnit, ports: PortRange, listener: &
             "{holder} is listening on port {}/{protocol} at {}, which {} needs{of}",
             listener.port, listener.address, unit.name
         ),
-        format!("{remedy}, or {alternative}."),
+        format!("{remedy}, or {alternative}. {KEEP}"),
     )
 }

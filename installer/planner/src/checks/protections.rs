@@ -1,7 +1,7 @@
 //! Refuses a takeover that drops a password or an access rule of the site.
 
 use super::{Input, Problem, Subject};
-use crate::takeover::{Difference, Line, dropped_protections, has_secrets};
+use crate::takeover::{Difference, Line, dropped_protections};
 use config::resolve::Cluster;
 use facts::finding::Level;
 
@@ -39,9 +39,6 @@ fn how_to_keep(cluster: &Cluster, subject: &Subject<'_>, difference: &Difference
             "{ENABLE_SECRETS} To keep the login, also set `mesos_zookeeper_user`, and write the password to \
              that file as `mesos_zookeeper_secret`."
         ),
-        ("authenticate" | "authenticate_slaves", _) if has_secrets(subject.desired) => {
-            "Remove `mesos_authentication` from the inventory.".to_owned()
-        }
         ("ssl_keystore_password", _) => in_drop_in("MESOSPHERE_KEYSTORE_PASS"),
         (_, Some(variable)) if variable != "JAVA_OPTS" => in_drop_in(variable),
         _ => {

@@ -37,8 +37,8 @@ fn problem(subject: &Subject<'_>, unit: &ManagedUnit, path: &str) -> Option<Prob
             if is_new && !package.provided { Level::Excluded } else { Level::Warned },
             format!("{path} overrides the packaged {name}, so the service may ignore the inventory"),
             format!(
-                "Run `systemctl disable --now {name}`, move the file away, and run `systemctl daemon-reload`. \
-                 To keep the old service's data, set the role's data directory to it."
+                "Move the file away, and run `systemctl daemon-reload`. If {name} runs, leave it running until the \
+                 run replaces it. To keep its data, set the role's data directory to it."
             ),
         ));
     }

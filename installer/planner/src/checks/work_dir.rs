@@ -13,7 +13,8 @@ const ROLES: [(&str, &str, &str); 2] = [
     (
         "mesos-master",
         "the master's registry is",
-        "After the first run, stop the master, move the directory, and apply the new `mesos_master_work_dir`.",
+        "After the first run, stop the master, move the directory, and apply the new `mesos_master_work_dir`, on \
+         one host at a time. With a single master, no task starts meanwhile.",
     ),
 ];
 

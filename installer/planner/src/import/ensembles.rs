@@ -26,10 +26,12 @@ impl<'a> Ensembles<'a> {
     pub(super) fn of(site: &'a Site, calico_only: bool) -> Result<Self, Explanation> {
         let external_zookeeper = if calico_only { BTreeSet::new() } else { external_zookeeper(site) };
         let mut ensembles = Self { external_zookeeper, ..Self::default() };
-        let is_contained = site.hosts.iter().any(|it| it.running.calico.is_some() && !it.runs(Program::Etcd));
-        if !is_contained {
+        let is_unknown = |host: &SiteHost| host.running.calico.is_some() && host.has_obstacle(Program::Etcd);
+        if !site.hosts.iter().any(is_unknown) {
+            // An etcd that could not be read is an error, unless only Calico is added.
+            let is_unread = |host: &SiteHost| !calico_only && !host.running.unread_etcd.is_empty();
             let members = site.hosts.iter().filter(|host| host.runs(Program::Etcd));
-            let members = members.filter(|host| !calico_only || serves_calico(site, host));
+            let members = members.filter(|host| serves_calico(site, host) || is_unread(host));
             ensembles.etcd_hosts = members.map(|host| &host.name).collect();
         }
         if ensembles.etcd_hosts.is_empty() {
@@ -58,21 +60,20 @@ fn for_all(site: &Site, from: &SiteHost, Server { host, port }: &Server) -> Stri
     }
 }
 
-/// The masters' servers, if one of them is in a container, or if none is a service on a host that was read.
+/// The masters' servers, if one of them cannot be taken over, or if none is a service on a host that was read.
 fn external_zookeeper(site: &Site) -> BTreeSet<String> {
     let mut servers = Vec::new();
     for master in &site.hosts {
         servers.extend(master.running.zookeeper_servers().into_iter().map(|server| (master, server)));
     }
     let mut hosts = servers.iter().filter_map(|(master, server)| site.locate(master, server.host.as_str()));
-    let is_contained = hosts.any(|host| host.contains(Program::ZooKeeper) && !host.runs(Program::ZooKeeper));
-    if !is_contained && site.runs(Program::ZooKeeper) {
+    if !hosts.any(|host| host.has_obstacle(Program::ZooKeeper)) && site.runs(Program::ZooKeeper) {
         return BTreeSet::new();
     }
     servers.iter().map(|(master, server)| for_all(site, master, server)).collect()
 }
 
-/// The endpoints that Calico and Docker use, or else those of the containers that await Calico.
+/// The endpoints that Calico and Docker use, or else those of the site's servers that await Calico.
 fn external_etcd(site: &Site, calico_only: bool) -> BTreeSet<String> {
     let uses_tls = site.services(Program::CalicoNode).any(|node| node.value("$ETCD_SCHEME") == Some("https"));
     let mut endpoints = BTreeSet::new();
@@ -93,7 +94,7 @@ fn external_etcd(site: &Site, calico_only: bool) -> BTreeSet<String> {
     }
     if endpoints.is_empty() {
         let endpoint = |host: &SiteHost| {
-            let (_, port) = host.running.containers.get(&Program::Etcd)?.endpoint?;
+            let (_, port) = host.running.etcd_endpoint()?;
             (!calico_only || serves_calico(site, host)).then(|| format!("http://{}:{port}", host.address))
         };
         endpoints.extend(site.hosts.iter().filter_map(endpoint));
@@ -113,7 +114,7 @@ fn new_members(site: &Site) -> Result<BTreeSet<&HostName>, Explanation> {
     let other = free.min_by_key(|host| (host.runs(Program::MesosAgent), &host.name)).ok_or_else(|| {
         Explanation::new(
             "no host is free for Calico's etcd: each already runs an etcd that Calico does not use",
-            "Add an agent without etcd to the cluster. Or import without `--calico-only`, which takes that etcd over.",
+            "Add an agent without etcd to the cluster. Or import without `--calico-only`, which shares that etcd as `[external.etcd]`.",
         )
     })?;
     Ok([&other.name].into())

@@ -42,7 +42,7 @@ pub struct Imported {
 }
 
 /// # Errors
-/// The first host is no master, a master or Marathon is in a container, no release fits, or the hosts do not form a cluster.
+/// The first host is no master, a daemon runs in an unknown way, no release fits, or the hosts do not form a cluster.
 pub fn import(site: &Site, options: &Options<'_>, data: &Data) -> Result<Imported, Explanation> {
     let roles = Arc::new(Catalogue::load(data).map_err(|error| error.explanation())?);
     let templates = Templates::load(data, &roles).map_err(|error| error.explanation())?;
@@ -90,7 +90,7 @@ pub fn import(site: &Site, options: &Options<'_>, data: &Data) -> Result<Importe
 /// The inventory without any settings.
 fn outline<'a>(site: &'a Site, options: Options<'a>, data: &Data) -> Result<Draft<'a>, Explanation> {
     let first = site.hosts.first().ok_or("no host was read")?;
-    unmanaged::reject_containers(site)?;
+    unmanaged::check_layout(site, options.calico_only)?;
     if !first.runs(Program::MesosMaster) {
         let message =
             format!("cannot import from {}: no systemd service runs a Mesos master there", first.name);

@@ -53,6 +53,11 @@ impl SiteHost {
         self.running.containers.contains_key(&program)
     }
 
+    /// Whether the program runs in a way that the tool cannot take over.
+    pub(super) fn has_obstacle(&self, program: Program) -> bool {
+        crate::takeover::layout::obstacle(&self.running, program).is_some()
+    }
+
     /// Whether this is one of the host's names or addresses on the network.
     pub(super) fn is_at(&self, place: &str) -> bool {
         let short = |name: &'_ str| name.split('.').next().unwrap_or_default().to_owned();

@@ -3,31 +3,26 @@
 use std::collections::BTreeSet;
 
 use super::site::{Site, SiteHost};
-use crate::takeover::znode;
+use crate::takeover::{layout, znode};
 use config::resolve::Cluster;
 use facts::running::Program;
 use model::diagnostic::{Explanation, few};
 
 /// # Errors
-/// A master or Marathon runs in a container.
-pub(super) fn reject_containers(site: &Site) -> Result<(), Explanation> {
-    let mut found = Vec::new();
-    for host in &site.hosts {
-        for program in [Program::MesosMaster, Program::Marathon] {
-            let container = host.running.containers.get(&program);
-            found.extend(
-                container.map(|it| format!("{program} in the container `{}` on {}", it.name, host.name)),
-            );
-        }
-    }
-    if found.is_empty() {
-        return Ok(());
-    }
-    Err(Explanation::new(
-        format!("cannot import a master or Marathon that runs in a container: {}", few(found)),
-        "Remove the container, run the program from its package as mesos-master.service or marathon.service, with \
-         the same flags and work directory, and import again.",
-    ))
+/// A daemon that the inventory cannot leave out runs in an unknown way.
+pub(super) fn check_layout(site: &Site, calico_only: bool) -> Result<(), Explanation> {
+    let programs = |host: &SiteHost| {
+        // Even a master or Marathon that stays the site's is read through its unit.
+        let is_needed = |program: &Program| match program {
+            Program::MesosMaster | Program::Marathon => !calico_only || !host.runs(*program),
+            Program::MesosAgent => !calico_only,
+            Program::Docker => host.runs(Program::MesosAgent),
+            _ => false,
+        };
+        Vec::from_iter(Program::ALL.into_iter().filter(is_needed))
+    };
+    let hosts = Vec::from_iter(site.hosts.iter().map(|host| (&host.name, &host.running, programs(host))));
+    layout::refusal(&hosts, false).map_or(Ok(()), Err)
 }
 
 /// The programs on a host that the inventory leaves alone.

@@ -71,7 +71,7 @@ pub use update::with_update;
 
 pub(crate) use {
     interruption::Interruption, outages::outages, site_files::to_set_aside, step::stops,
-    system::owned as owned_settings, tasks::restarts,
+    system::owned as owned_settings, tasks::restarts, tasks::stranded,
 };
 
 use config::desired::{DesiredHost, ManagedUnit};

@@ -7,7 +7,7 @@ use config::resolve::{Cluster, Member};
 use facts::Facts;
 use model::diagnostic::{beginning, few};
 
-const NAMES: &str = "Mesos-DNS has no task names for 10 to 30 s after each election of a master, unless it reads `state-copy`";
+const NAMES: &str = "any Mesos-DNS has no task names for 10 to 30 s after each election of a master, unless it reads `state-copy`";
 const ADDRESSES: &str = "this host's tasks with their own addresses can be unreachable until Calico is back";
 const BALANCER: &str = "requests through this host's load balancer fail until it is back";
 const LEADERS: &str = "Mesos and Marathon have no leader until about 30 s after its return, and a load balancer that starts meanwhile serves nothing";

@@ -212,10 +212,29 @@ fn of_stopped_unit(
     {
         list_killed_tasks(step, facts, &tasks.listed_by);
     }
+    for (other, listed_by) in desired.units.iter().filter_map(|it| Some((&it.name, it.ends_tasks.as_ref()?)))
+    {
+        if let Some(step) = steps.iter_mut().find(|step| restarts(step, other))
+            && facts.values.get(listed_by).is_some_and(|list| list.split_whitespace().count() > 1)
+        {
+            list_killed_tasks(step, facts, listed_by);
+        }
+    }
     let cleans_up = |step: &&mut Step| matches!(&step.action, Action::Stop(stop) if stop.unit == unit.name && stop.cleans_up());
     if has_tasks && let Some(step) = steps.iter_mut().find(cleans_up) {
         list_killed_tasks(step, facts, &tasks.listed_by);
     }
+}
+
+/// The tasks that a restart of Docker kills on a host whose agent is the site's and is stopped, and so cannot be drained.
+pub(crate) fn stranded<'a>(plan: &HostPlan, desired: &DesiredHost, facts: &'a Facts) -> Vec<&'a str> {
+    let agent = desired.unit_with_tasks();
+    if !agent.is_some_and(|agent| !facts.is_running(&agent.name) && is_managed_by_site(agent, facts)) {
+        return Vec::new();
+    }
+    let restarted = desired.units.iter().filter(|unit| plan.restarts().any(|name| *name == unit.name));
+    let lists = restarted.filter_map(|unit| facts.values.get(unit.ends_tasks.as_ref()?));
+    lists.flat_map(|list| list.split_whitespace().skip(1)).collect()
 }
 
 fn list_killed_tasks(step: &mut Step, facts: &Facts, listed_by: &FactName) {

@@ -46,7 +46,8 @@ impl Difference {
         let more = if *program == Program::ZooKeeper { "restart Marathon, and " } else { "" };
         format!(
             "On one host at a time, run `systemctl stop {unit}` and `mv -T {from:.200} {to}`, set \
-             `{setting}={to}` in the service's own configuration, and run `systemctl start {unit}`. Then {more}import again."
+             `{setting}={to}` in the service's own configuration, and run `systemctl start {unit}`. Then {more}import again. With a \
+             single member, no task starts meanwhile."
         )
     }
 

@@ -3,6 +3,7 @@
 mod competing;
 mod difference;
 mod directives;
+pub(crate) mod layout;
 mod lines;
 mod planned;
 mod protections;

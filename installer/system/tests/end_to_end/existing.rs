@@ -87,6 +87,7 @@ fn one_agent_is_taken_over_and_returned_and_then_the_cluster_is_taken_over_and_s
     site.fixture(&["add", "containers"]);
     let setup = site.on_agents(AGENT_SETUP);
     site.follow("101 >inventory.toml");
+    site.refuse_an_agent_in_another_unit();
 
     site.follow("apply inventory.toml --limit");
     site.follow("reset inventory.toml --limit");
@@ -194,6 +195,28 @@ impl Site {
             assert!(in_docker.iter().any(|app| short_id.starts_with(app)), "{task} is not in Docker");
             assert!(announced.contains(short_id), "the plan does not list {task}: {announced}");
         }
+    }
+
+    fn refuse_an_agent_in_another_unit(&self) {
+        let unit = "/etc/systemd/system/mesos-agent.service";
+        let switch = |from: &str, to: &str| {
+            self.lab.on(
+                "agent-2",
+                &format!("systemctl daemon-reload && systemctl stop {from} && systemctl start {to}"),
+            );
+            let state =
+                format!("curl -sf {}:5051/state | grep -q '\"id\": *\"[^\"]*-S'", self.lab.address(103));
+            self.lab.eventually_on("agent-2", "the agent", &state);
+        };
+        self.lab.on("agent-2", &format!("systemctl cat mesos-slave >{unit}"));
+        switch("mesos-slave", "mesos-agent");
+        let refused = self.try_run("calico-mesos-install apply inventory.toml --yes").exit(4);
+        let mut problems =
+            refused.events.iter().filter(|event| event["type"] == "check" && event["ok"] == false);
+        assert!(problems.next().unwrap().to_string().contains("runs in mesos-agent.service"), "{refused}");
+        assert_eq!(problems.next(), None);
+        switch("mesos-agent", "mesos-slave");
+        self.lab.on("agent-2", &format!("rm {unit} && systemctl daemon-reload"));
     }
 
     /// Restarts the Docker of agent-1, which has a pinned application and at first a container with `--rm`.

@@ -325,7 +325,7 @@ fn errors_in_requirements_facts_and_rules() {
       help: use a variable of type cidr
 
     # a fact of two roles
-    roles/docker.toml:88:8: the fact `docker_version` is also defined by the role `web`
+    roles/docker.toml:79:8: the fact `docker_version` is also defined by the role `web`
       help: rename one of the facts
     roles/web.toml:3:8: the fact `docker_version` is also defined by the role `docker`
       help: rename one of the facts

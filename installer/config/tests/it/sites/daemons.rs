@@ -441,7 +441,6 @@ fn settings_that_would_stop_a_daemon_are_refused() {
         ),
         ("[ssh]\njump = \"ssh -W %h:%p ops@bastion\"", "found a command"),
         ("[external.zookeeper]\nservers = [\"localhost:2181\"]", "would connect to itself"),
-        ("[external.etcd]\nendpoints = [\"https://etcd:2379\"]\nca = \"ca.pem\"", "add `cert` and `key`"),
         ("mesos_agent_modules = { logger = \"/lib/logger.so\" }", "must have a `file`"),
         ("[external.etcd]\nendpoints = [\"http://etcd.example.org:2380\"]", "usually 2379"),
     ] {

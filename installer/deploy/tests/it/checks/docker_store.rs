@@ -46,13 +46,12 @@ fn other_masters_and_certificates_restart_the_relay_and_no_container() {
         let plan = plan(after, &host.facts(&FactsQuery::about(after)), None).unwrap();
         let restarts = Vec::from_iter(plan.restarts().map(|unit| unit.as_str()));
         assert!(restarts.contains(&"etcd-relay.service"), "{restarts:?}");
-        assert!(
-            !restarts.contains(&"docker.service") && !restarts.contains(&"calico.service"),
-            "{restarts:?}"
-        );
-        // Another directory also has another password for Marathon.
-        let credentials = |host: &DesiredHost| host.files[&path("/etc/marathon-lb/credentials")].digest();
-        assert_eq!(restarts.contains(&"marathon-lb.service"), credentials(&before) != credentials(after));
+        for unit in ["docker.service", "calico.service", "marathon-lb.service"] {
+            assert!(
+                after.units.iter().any(|it| it.name.as_str() == unit) && !restarts.contains(&unit),
+                "{unit}"
+            );
+        }
     }
 }
 

@@ -351,6 +351,39 @@ fn the_help_for_a_dropped_acl_or_variable_keeps_it() {
 }
 
 #[test]
+fn an_unknown_layout_is_the_only_finding() {
+    let credentials = ("--quorum=1", r"--quorum=1\u0000--credentials=/etc/site");
+    for (recorded, reason) in [
+        (
+            &[("mesos-slave.service", "mesos-agent.service")][..],
+            "instead of mesos-slave.service on agent-1, agent-2",
+        ),
+        (&[("/opt/mesosphere/zookeeper", "/opt/zookeeper")], "zookeeper does not run from a known package"),
+        (&[(r#"{"node":"#, r#"{"other":"#)], "etcd has none of Calico's records"),
+        (&[credentials, ("--zk=zk://", "--zk=zk://ops:hunter2@")], "mesos-master has its own credentials"),
+    ] {
+        let findings =
+            planned_on(recorded, &[], |_| {}, |it| checks::run(it, Command::Apply, &BTreeSet::new()));
+        let [finding] = &findings[..] else { panic!("{findings:?}") };
+        assert!(!finding.ok && finding.seen.contains(reason), "{finding:?}");
+    }
+}
+
+#[test]
+fn the_tasks_of_a_stopped_agent_are_listed_and_protected() {
+    let stop = |facts: &mut Facts| {
+        facts.units.remove("mesos-slave.service");
+        facts.values.insert("docker_tasks".parse().unwrap(), "1 db.7".to_owned());
+        let running = Arc::make_mut(&mut facts.running);
+        running.services.remove(&Program::MesosAgent);
+        running.tasks.clear();
+    };
+    let (overview, found) = planned(&[], stop, |it| (Overview::of(it).unwrap(), problems(it, "containers")));
+    assert!(overview.restarted_tasks["agent-1"].contains("db.7"), "{overview:?}");
+    assert!(found.contains("since their agent is stopped: db.7"), "{found}");
+}
+
+#[test]
 fn a_stopped_marathon_keeps_its_password() {
     let stop = |facts: &mut Facts| {
         Arc::make_mut(&mut facts.running).services.remove(&Program::Marathon);
@@ -370,27 +403,21 @@ fn zookeepers_data_in_tmp_is_refused_with_the_steps_to_move_it() {
 }
 
 #[test]
-fn the_sites_docker_restarts_only_if_a_setting_changes() {
-    let restarts = |edits: Edits<'_>| {
-        let has_package = |facts: &mut Facts| {
-            let nevra = "docker-ce-20.10.24-3.x86_64".parse().unwrap();
-            let package = facts::InstalledPackage { nevra, header_sha1: String::new() };
-            facts.packages.insert("docker-ce".parse().unwrap(), package);
-        };
-        planned(edits, has_package, |input| {
+fn the_sites_docker_restarts_for_the_relay_and_its_outages_are_listed() {
+    planned(
+        &[],
+        |_| {},
+        |input| {
             let outages = Overview::of(input).unwrap().outages;
             assert!(
-                outages.keys().any(|outage| outage.starts_with("Mesos-DNS has no task names")),
+                outages.keys().any(|outage| outage.contains("Mesos-DNS has no task names")),
                 "{outages:?}"
             );
             let (_, agents) =
                 outages.iter().find(|(outage, _)| outage.ends_with("until Calico is back")).unwrap();
             assert_eq!(agents.len(), 2, "the master has no tasks");
-            let plans = input.hosts.iter().map(|subject| subject.plan.unwrap());
-            plans.filter(|plan| plan.restarts().any(|unit| unit.as_str() == "docker.service")).count()
-        })
-    };
-    assert_eq!(restarts(&[]), 0);
-    assert_eq!(restarts(&[("docker_log_max_size", "#")]), 3);
-    assert_eq!(restarts(&[("[vars]", "[vars]\ndocker_config.debug = true")]), 3);
+            let mut plans = input.hosts.iter().map(|subject| subject.plan.unwrap());
+            assert!(plans.all(|plan| plan.restarts().any(|unit| unit.as_str() == "docker.service")));
+        },
+    );
 }

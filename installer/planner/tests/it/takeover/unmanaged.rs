@@ -43,10 +43,29 @@ fn a_master_or_marathon_in_a_container_fails_once() {
         let site = site(&[(&format!(r#"["unit", "{program}.service"]"#), &container("mine"))]);
         let error = import(&site, &Options::default(), &Data::built_in()).unwrap_err();
         assert!(
-            error.message.ends_with(&format!(": {program} in the container `mine` on master-1")),
+            error.message.ends_with(&format!(": {program} runs in the container `mine` on master-1")),
             "{error}"
         );
     }
+}
+
+#[test]
+fn unknown_layouts_are_refused_with_all_reasons_or_stay_external() {
+    let unknown =
+        site(&[("mesos-slave.service", "mesos-agent.service"), ("/usr/bin/marathon", "/opt/marathon.jar")]);
+    let error = import(&unknown, &Options::default(), &Data::built_in()).unwrap_err();
+    let reasons = "marathon does not run from a known package, as that package's user on master-1; \
+         mesos-agent runs in mesos-agent.service instead of mesos-slave.service on agent-1, agent-2";
+    assert!(error.message.ends_with(reasons), "{error}");
+
+    let tarballs =
+        site(&[("/opt/mesosphere/zookeeper", "/opt/zookeeper-3.4.6"), ("/usr/bin/etcd", "/opt/etcd")]);
+    let text = imported(&tarballs, false).text;
+    assert!(text.contains("[external.zookeeper]") && text.contains("[external.etcd]"), "{text}");
+
+    let [node, store] = WITHOUT_CALICO;
+    let text = imported(&site(&[node, store, WITHOUT_RECORDS]), false).text;
+    assert!(text.contains("[external.etcd]") && text.contains("master-1: etcd stays the site's"), "{text}");
 }
 
 #[test]

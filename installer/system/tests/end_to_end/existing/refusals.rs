@@ -79,7 +79,7 @@ fn containers_and_standby_marathons_stay_the_sites() {
     let master = site.lab.address(101);
     let refused =
         site.try_run(&format!("calico-mesos-install init --import root@{master} >inventory.toml")).exit(4);
-    assert!(refused.stderr.contains("marathon in the container `marathon` on master-1"), "{refused}");
+    assert!(refused.stderr.contains("marathon runs in the container `marathon` on master-1"), "{refused}");
 
     site.lab.on("agent-3", "systemctl stop marathon");
     site.lab.on("master-1", "docker rm -f marathon");

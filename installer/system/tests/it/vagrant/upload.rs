@@ -8,9 +8,9 @@ use crate::vagrant::{TOOL, apart, text};
 /// The files that the tool's crates were compiled from, relative to the checkout, as the compiler recorded them.
 fn compiled_files() -> BTreeSet<PathBuf> {
     let root = testkit::page::root().canonicalize().unwrap();
-    let outputs = fs_err::read_dir(Path::new(TOOL).with_file_name("deps")).unwrap();
+    let outputs = walkdir::WalkDir::new(Path::new(TOOL).with_file_name("build")).into_iter();
     let mut files = BTreeSet::new();
-    for output in outputs.map(|entry| entry.unwrap().path()) {
+    for output in outputs.map(|entry| entry.unwrap().into_path()) {
         if output.extension().is_none_or(|extension| extension != "d") {
             continue;
         }

@@ -1,0 +1,28 @@
+//! Refuses the takeover of daemons that run in an unknown way.
+
+use super::{Input, Problem, Subject};
+use crate::takeover::{has_secrets, layout};
+use facts::finding::Level;
+use facts::running::Program;
+
+pub(super) const LAYOUT: &str = "layout";
+
+pub(super) fn unknown(input: &Input<'_>) -> Vec<Problem> {
+    // A container may be a second instance, so it counts only if the role's own unit does not run.
+    let programs = |Subject { host, facts, .. }: &Subject<'_>| {
+        let is_found = |program: &Program| {
+            facts.running.services.contains_key(program)
+                || !program.unit().parse().is_ok_and(|it| facts.is_running(&it))
+        };
+        Vec::from_iter(Program::ALL.into_iter().filter(|program| host.has(program.role())).filter(is_found))
+    };
+    let hosts =
+        Vec::from_iter(input.hosts.iter().map(|it| (&it.host.name, &*it.facts.running, programs(it))));
+    let refusal = layout::refusal(&hosts, input.hosts.iter().any(|subject| has_secrets(subject.desired)));
+    Vec::from_iter(refusal.map(|why| Problem {
+        host: None,
+        level: Level::Failed,
+        seen: why.message,
+        remedy: format!("{} See {}.", why.help.unwrap_or_default(), why.page.unwrap_or_default()),
+    }))
+}
