@@ -165,7 +165,7 @@ class Week:
         self._set_gc_delay("6days")
 
     def renew_certificates(self) -> None:
-        self.cluster.inventory["tls"] = self.cluster.tls | {"validity": "800d", "renew_before": "370d"}
+        self.cluster.inventory["tls"] = self.cluster.tls | {"validity": "8000d", "renew_before": "3700d"}
         self._change("apply")
 
     def remove_agent(self) -> None:

@@ -1,5 +1,6 @@
 //! The crate's only way to hosts, to the clock and to the operator.
 
+use std::io::{self, Read, Write};
 use std::time::Duration;
 
 use transport::Command;
@@ -31,6 +32,32 @@ pub trait Hosts {
 
     /// Runs a command that is repeated if the connection is lost, and returns its output.
     fn run(&mut self, host: &HostName, what: &str, command: &Command) -> Result<Vec<u8>, Explanation>;
+
+    /// Runs a command with input and output of any size. It fails at a lost connection or an interrupt. By default the
+    /// data passes through memory, which suits stubs.
+    fn stream(
+        &mut self,
+        (host, command): (&HostName, &Command),
+        what: &str,
+        input: &mut dyn Read,
+        output: &mut dyn Write,
+    ) -> Result<(), Explanation> {
+        let mut bytes = Vec::new();
+        input.read_to_end(&mut bytes).map_err(|error| Explanation::of(&error))?;
+        let bytes = self.run(host, what, &command.clone().stdin(bytes))?;
+        output.write_all(&bytes).map_err(|error| Explanation::of(&error))
+    }
+
+    /// Streams the output of one host's command into another's, like [`Hosts::stream`].
+    fn pipe(
+        &mut self,
+        from: (&HostName, &Command),
+        to: (&HostName, &Command),
+        what: &str,
+    ) -> Result<(), Explanation> {
+        let bytes = self.run(from.0, what, from.1)?;
+        self.stream(to, what, &mut bytes.as_slice(), &mut io::sink())
+    }
 
     /// Runs a command that outlives a lost connection, and keeps other runs off the host until it exits.
     fn run_once(&mut self, host: &HostName, what: &str, command: Command) -> Result<(), Explanation>;

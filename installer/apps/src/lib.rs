@@ -42,6 +42,7 @@ mod unreachable;
 mod update;
 mod version;
 pub mod view;
+pub mod volume_file;
 pub mod volumes;
 
 pub use advice::{networks, warnings};

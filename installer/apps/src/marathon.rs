@@ -9,7 +9,7 @@ use crate::definition::parse_id;
 use crate::hosts::{Hosts, PAUSE};
 use crate::view::{App, is_plain};
 use config::resolve::ClusterHost;
-use facts::{Answer, HttpRequest, Question};
+use facts::{Answer, HttpRequest, Nonce, Question};
 use model::HostName;
 use model::diagnostic::{Explain, Explanation};
 
@@ -93,6 +93,12 @@ impl Marathon {
 
     pub(crate) fn hosts(&self) -> impl Iterator<Item = &HostName> {
         self.instances.iter().map(|(host, _)| host)
+    }
+
+    /// For each instance, a command with which its host sends a request, and prints the response.
+    pub(crate) fn commands(&self, call: &Call) -> Vec<(HostName, transport::Command)> {
+        let command = |address| Question::command(&[request(address, call)], &Nonce::new(0), Duration::ZERO);
+        self.instances.iter().map(|(host, address)| (host.clone(), command(address))).collect()
     }
 
     /// Narrows the client to the first instance that responds, so that no request goes to two of them.
@@ -223,16 +229,19 @@ impl Marathon {
     }
 }
 
+fn request(address: &HttpRequest, call: &Call) -> Question {
+    let Call { method, path, body } = call.clone();
+    Question::Http(HttpRequest { method, path, body, ..address.clone() })
+}
+
 fn send(
     hosts: &mut dyn Hosts,
     (host, address): &(HostName, HttpRequest),
     call: &Call,
     pause: Duration,
 ) -> Result<Value, MarathonError> {
-    let Call { method, path, body } = call.clone();
-    let request = Question::Http(HttpRequest { method, path, body, ..address.clone() });
-    let is_change = method != "GET";
-    let response = match hosts.ask(host, &[request], pause).map(|mut answers| answers.pop()) {
+    let is_change = call.method != "GET";
+    let response = match hosts.ask(host, &[request(address, call)], pause).map(|mut answers| answers.pop()) {
         Err(why) if is_change => return Err(MarathonError::Unconfirmed(why)),
         Err(why) => return Err(MarathonError::Unreachable(why)),
         Ok(Some(answer)) if answer.is_truncated() => return Err(MarathonError::TooLong),

@@ -13,7 +13,7 @@ mod scripts;
 mod tests;
 
 pub use plan::Choice;
-pub use scripts::{CHUNK, Transfer};
+pub use scripts::Directory;
 
 use std::collections::BTreeSet;
 
@@ -39,7 +39,7 @@ pub struct Holder {
 }
 
 impl Holder {
-    fn of(task: &Task) -> Self {
+    pub(crate) fn of(task: &Task) -> Self {
         let mut volumes: Vec<String> =
             task.local_volumes.iter().map(|it| it.persistence_id.clone()).collect();
         volumes.sort();
@@ -47,7 +47,7 @@ impl Holder {
     }
 
     /// Whether the task, host and volume IDs are safe to use as path components.
-    fn is_valid(&self) -> bool {
+    pub(crate) fn is_valid(&self) -> bool {
         let is_name = |id: &str| {
             !id.is_empty() && id.len() < 256 && !id.starts_with('.') && !id.contains(['/', '\0', '\n'])
         };
@@ -200,13 +200,11 @@ impl Recovery {
         Some(app.instances) == self.instances.checked_sub(self.targets.len() as u64)
     }
 
-    /// Returns one copy operation for each volume to recover. Returns none while the tasks that receive the data are
-    /// not known yet.
-    /// `work` is the work directory of a host that is no longer an agent.
-    pub fn transfers<'a>(&'a self, work: &'a str) -> impl Iterator<Item = Transfer<'a>> {
-        self.sources.iter().zip(&self.targets).flat_map(move |(from, to)| {
-            from.volumes.iter().zip(&to.volumes).map(move |(old, new)| Transfer { from, to, work, old, new })
-        })
+    /// Pairs each volume to recover with the one that receives its data. Returns none while the receiving tasks are not
+    /// known yet. `work` is the work directory of a host that is no longer an agent.
+    pub fn transfers<'a>(&'a self, work: &'a str) -> impl Iterator<Item = (Directory<'a>, Directory<'a>)> {
+        let pairs = self.sources.iter().zip(&self.targets);
+        pairs.flat_map(move |(from, to)| from.directories(work).zip(to.directories(work)))
     }
 
     /// Whether all tasks that received recovered data are running again.

@@ -258,7 +258,10 @@ impl Update<'_> {
         if self.changes_reservation() {
             let why = "Marathon cannot change an application's persistent volumes; if an application has any, \
                  its cpus, mem, disk and ports cannot change either";
-            return Some(Explanation::new(why, "launch the application under a new ID, and copy its data"));
+            return Some(Explanation::new(
+                why,
+                "launch the application under a new ID, and copy its data with `apps save` and `apps load`",
+            ));
         }
         let restarts = self.restarts() || self.leaves_outdated_tasks();
         let deploys = restarts || !self.difference().is_empty();

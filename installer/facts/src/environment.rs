@@ -170,7 +170,7 @@ fn parse_socket_address(local: &str) -> Option<(String, u16)> {
         8 => IpAddr::from(number(Some(address))?),
         32 => {
             let mut bytes = [0; 16];
-            for (at, part) in bytes.chunks_exact_mut(4).enumerate() {
+            for (at, part) in bytes.as_chunks_mut::<4>().0.iter_mut().enumerate() {
                 part.copy_from_slice(&number(address.get(at * 8..at * 8 + 8))?);
             }
             IpAddr::from(bytes)

@@ -17,7 +17,7 @@ pub fn json(text: &str) -> Option<Value> {
 
 /// Like [`json`], but keeps only the fields that `T` declares.
 pub fn json_as<T: DeserializeOwned>(text: &str) -> Option<T> {
-    let count = text.bytes().filter(|byte| [b'{', b'['].contains(byte)).count();
+    let count = text.bytes().filter(|byte| b"{[".contains(byte)).count();
     (count <= MOST && text.len() <= LONGEST).then(|| serde_json::from_str(text).ok())?
 }
 

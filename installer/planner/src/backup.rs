@@ -377,6 +377,6 @@ fn never_saved(cluster: &Cluster) -> Vec<String> {
     let unsaved =
         commas(in_use().filter(|role| role.backup.is_none() && !role.data.is_empty()).map(|role| &role.name));
     omitted.extend((!unsaved.is_empty()).then(|| format!("the data directories of {unsaved}")));
-    omitted.push("task images, sandboxes and volumes".to_owned());
+    omitted.push("task images and sandboxes; for volumes, use `apps save`".to_owned());
     omitted
 }

@@ -10,6 +10,8 @@ pub mod ssh;
 
 pub use command::Command;
 
+use std::io::{Read, Write};
+
 use model::diagnostic::{Explain, Explanation};
 use model::{HostName, HostPath};
 
@@ -36,6 +38,25 @@ pub trait Session: Send {
     /// # Errors
     /// The transport failed: the connection was lost or a timeout expired.
     fn run(&mut self, command: &Command) -> Result<Output, TransportError>;
+
+    /// Like [`Session::run`], for data of any size: the command reads `input`, and its standard output goes to
+    /// `output`. Only inactivity is limited. By default the data passes through memory, which suits stubs.
+    ///
+    /// # Errors
+    /// The transport, `input` or `output` failed.
+    fn stream(
+        &mut self,
+        command: &Command,
+        input: &mut dyn Read,
+        output: &mut dyn Write,
+    ) -> Result<Output, TransportError> {
+        let local = |error| TransportError::broken("cannot pass the data on").caused_by(error);
+        let mut bytes = Vec::new();
+        input.read_to_end(&mut bytes).map_err(local)?;
+        let mut finished = self.run(&command.clone().stdin(bytes))?;
+        output.write_all(&std::mem::take(&mut finished.stdout)).map_err(local)?;
+        Ok(finished)
+    }
 
     /// Appends `upload.source`, from `upload.offset` on, to the remote file `upload.target`. `progress` receives the
     /// number of bytes sent so far, `offset` included.

@@ -4,7 +4,7 @@
 //! see them (see [`Command`]). Input, output and the contents of uploads are never logged. The logger never sees the
 //! sudo password, because the session that it wraps adds the password later.
 
-use std::io::Write as _;
+use std::io::{Read, Write};
 use std::time::Instant;
 
 use crate::{Command, Held, Output, Session, TransportError, Upload};
@@ -51,6 +51,18 @@ impl Session for Logged {
     fn run(&mut self, command: &Command) -> Result<Output, TransportError> {
         let started = Instant::now();
         let result = self.session.run(command);
+        self.log(started, result.as_ref().map(exit_status), &command_line(command));
+        result
+    }
+
+    fn stream(
+        &mut self,
+        command: &Command,
+        input: &mut dyn Read,
+        output: &mut dyn Write,
+    ) -> Result<Output, TransportError> {
+        let started = Instant::now();
+        let result = self.session.stream(command, input, output);
         self.log(started, result.as_ref().map(exit_status), &command_line(command));
         result
     }

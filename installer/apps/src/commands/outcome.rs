@@ -24,7 +24,7 @@ pub enum CommandError {
 pub enum AppOutcome {
     /// All tasks of the app are running.
     Running,
-    /// Marathon accepted the request for the app.
+    /// Marathon accepted the request for the app. For `save` and `load`: the copy is done, and the app has no instances.
     Accepted,
     /// Some tasks were not running before the timeout.
     Waiting,

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::outcome::{AppOutcome, CommandError, Outcome};
+use super::pause::await_app;
 use super::session::Session;
 use super::transfer;
 use crate::api::{AppState, Call};
@@ -165,15 +166,8 @@ fn await_tasks(
     asides: &[String],
     timeout: Duration,
 ) -> Outcome {
-    let (id, begun, mut pause) = (&recovery.app, session.hosts.elapsed(), Duration::ZERO);
-    let app = loop {
-        match fetch_app(session, id, pause) {
-            Ok(app) if recovery.is_back(&app) => break Ok(app),
-            Ok(_) if session.hosts.elapsed() - begun < timeout => pause = PAUSE,
-            Ok(_) => break Err(timed_out(session, id, "the app's task to start")),
-            Err(why) => break Err(why),
-        }
-    };
+    let id = &recovery.app;
+    let app = await_app(session, id, timeout, "the app's task to start", |app| recovery.is_back(app));
     let state = app.as_ref().ok().map(|app| AppState::from(app).located(session.cluster));
     let (kind, text) = match app {
         Ok(_) => (AppOutcome::Running, "the app is running on its recovered data".into()),

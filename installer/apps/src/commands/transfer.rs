@@ -1,9 +1,11 @@
-//! Copies volume data for `apps recover`. A copy between two agents is relayed through this machine in chunks.
+//! Copies volume data for `apps recover`. A copy between two agents is streamed through this machine.
+
+use std::io;
 
 use bytesize::ByteSize;
 
 use super::session::Session;
-use crate::recovery::{CHUNK, Recovery, Transfer};
+use crate::recovery::{Directory, Recovery};
 use crate::volumes::work_directory;
 use model::diagnostic::{Explanation, shortened};
 use transport::Command;
@@ -11,13 +13,12 @@ use transport::Command;
 /// Checks, before anything is changed, that the data to recover exists and is not in use. If the target volumes are
 /// already known, also checks that they have enough free space.
 pub(super) fn check(session: &mut Session<'_>, recovery: &Recovery) -> Result<(), Explanation> {
-    for transfer in recovery.transfers(work_directory(session.cluster)) {
-        let size = measure(session, &transfer.from.host, &transfer.measure())?;
-        text(session, &transfer.to.host, "check the free space", &transfer.require_room(size))?;
-    }
-    for source in recovery.sources.iter().filter(|_| recovery.targets.is_empty()) {
-        for command in source.measure(work_directory(session.cluster)) {
-            measure(session, &source.host, &command)?;
+    let work = work_directory(session.cluster);
+    let mut targets = recovery.transfers(work).map(|(_, to)| to);
+    for from in recovery.sources.iter().flat_map(|source| source.directories(work)) {
+        let size = kibibytes(session, from, &from.measure())?;
+        if let Some(to) = targets.next() {
+            text(session, to, "check the free space", &to.require_room(size))?;
         }
     }
     Ok(())
@@ -29,8 +30,8 @@ pub(super) fn completed(
     session: &mut Session<'_>,
     recovery: &Recovery,
 ) -> Result<Option<Vec<String>>, Explanation> {
-    for transfer in recovery.transfers(work_directory(session.cluster)) {
-        if state(session, &transfer)? != "swapped" {
+    for (from, to) in recovery.transfers(work_directory(session.cluster)) {
+        if state(session, from, to)? != "swapped" {
             return Ok(None);
         }
     }
@@ -44,9 +45,9 @@ pub(super) fn complete(
     recovery: &Recovery,
     run: &str,
 ) -> Result<Vec<String>, Explanation> {
-    for transfer in recovery.transfers(work_directory(session.cluster)) {
-        if state(session, &transfer)? == "pending" {
-            copy(session, &transfer, run)?;
+    for (from, to) in recovery.transfers(work_directory(session.cluster)) {
+        if state(session, from, to)? == "pending" {
+            copy(session, from, to, run)?;
         }
     }
     swap(session, recovery)
@@ -54,64 +55,57 @@ pub(super) fn complete(
 
 fn swap(session: &mut Session<'_>, recovery: &Recovery) -> Result<Vec<String>, Explanation> {
     let transfers = recovery.transfers(work_directory(session.cluster));
-    let swap = |transfer: Transfer<'_>| {
-        let aside = text(session, &transfer.to.host, "move the recovered data into place", &transfer.swap())?;
+    let swap = |(from, to): (Directory<'_>, Directory<'_>)| {
+        let aside = text(session, to, "move the recovered data into place", &to.swap(from.id))?;
         Ok(format!(
             "the data that the target volume held before the recovery was moved aside on {}, to {aside}",
-            transfer.to.host
+            to.holder.host
         ))
     };
     transfers.map(swap).collect()
 }
 
-fn copy(session: &mut Session<'_>, transfer: &Transfer<'_>, run: &str) -> Result<(), Explanation> {
-    let (from, to) = (&transfer.from.host, &transfer.to.host);
-    let size = measure(session, from, &transfer.measure())?;
-    let total = ByteSize(size.saturating_mul(1024));
-    session.progress(format!("copying {total} from {from} to {to}"));
-    text(session, to, "start the copy", &transfer.begin(run, size))?;
-    if from != to {
-        for number in 0_u64.. {
-            let chunk = execute(session, from, "read the old data", &transfer.read(run, number))?;
-            let is_last = chunk.is_empty();
-            execute(session, to, "write the copy", &transfer.write(run, number, chunk))?;
-            if is_last {
-                break;
-            }
-            if session.is_reminder_due() {
-                session.progress(format!("copied {} of {total}", ByteSize(number * CHUNK as u64)));
-            }
-        }
-        execute(session, from, "clean up", &transfer.end_reading(run))?;
-    }
-    while text(session, to, "complete the copy", &transfer.await_copy(run))? == "pending" {
-        if session.is_reminder_due() {
-            session.progress(format!("waiting for the copy on {to}"));
-        }
-    }
-    Ok(())
-}
-
-fn state(session: &mut Session<'_>, transfer: &Transfer<'_>) -> Result<String, Explanation> {
-    text(session, &transfer.to.host, "look for an earlier copy", &transfer.state())
-}
-
-fn measure(session: &mut Session<'_>, host: &str, command: &Command) -> Result<u64, Explanation> {
-    let size = text(session, host, "measure the old data", command)?;
-    size.parse().map_err(|_| format!("{host} reported an invalid volume size: `{size}`").into())
-}
-
-fn text(session: &mut Session<'_>, host: &str, what: &str, command: &Command) -> Result<String, Explanation> {
-    Ok(shortened(String::from_utf8_lossy(&execute(session, host, what, command)?).trim().to_owned(), 1000))
-}
-
-fn execute(
+fn copy(
     session: &mut Session<'_>,
-    host: &str,
+    from: Directory<'_>,
+    to: Directory<'_>,
+    run: &str,
+) -> Result<(), Explanation> {
+    let size = kibibytes(session, from, &from.measure())?;
+    let (source, target) = (session.host(&from.holder.host)?, session.host(&to.holder.host)?);
+    session.progress(format!("copying {} from {source} to {target}", ByteSize(size.saturating_mul(1024))));
+    let (what, receive) = ("copy the data", to.receive(run, size));
+    match source == target {
+        true => {
+            session.hosts.stream((target, &receive.arg(from.id)), what, &mut io::empty(), &mut io::sink())?
+        }
+        false => session.hosts.pipe((source, &from.send()), (target, &receive), what)?,
+    }
+    text(session, to, "complete the copy", &to.accept(from.id, run)).map(drop)
+}
+
+fn state(session: &mut Session<'_>, from: Directory<'_>, to: Directory<'_>) -> Result<String, Explanation> {
+    text(session, to, "look for an earlier copy", &to.state(from.id))
+}
+
+/// Runs a command that prints the size of a volume.
+pub(super) fn kibibytes(
+    session: &mut Session<'_>,
+    of: Directory<'_>,
+    command: &Command,
+) -> Result<u64, Explanation> {
+    let size = text(session, of, "measure the data", command)?;
+    size.parse().map_err(|_| format!("{} reported an invalid volume size: `{size}`", of.holder.host).into())
+}
+
+/// Runs a command on a volume's agent, and returns its output.
+pub(super) fn text(
+    session: &mut Session<'_>,
+    volume: Directory<'_>,
     what: &str,
     command: &Command,
-) -> Result<Vec<u8>, Explanation> {
+) -> Result<String, Explanation> {
     session.stop_if_cancelled()?;
-    let host = session.host(host)?;
-    session.hosts.run(host, what, command)
+    let output = session.hosts.run(session.host(&volume.holder.host)?, what, command)?;
+    Ok(shortened(String::from_utf8_lossy(&output).trim().to_owned(), 1000))
 }

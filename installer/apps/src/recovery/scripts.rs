@@ -1,95 +1,83 @@
-//! The commands that copy a volume's data into another volume. Each command can safely be repeated. `volume.sh`
-//! describes them in detail.
+//! The commands that copy data out of and into a volume. Each can safely be repeated. `volume.sh` describes them.
 
 use transport::Command;
 
 use super::Holder;
 use config::shell::joined;
 
-/// The chunk size in bytes for copying data between two agents. Each chunk passes through the operator's machine.
-pub const CHUNK: usize = 4 << 20;
-
-/// `work` is the work directory to use if the host is no longer an agent.
-fn command<const N: usize>(work: &str, operation: &str, volume: &str, arguments: [&str; N]) -> Command {
-    let script = joined([include_str!("volume.sh")]);
-    Command::bash(&script, ["/etc/mesos-slave/work_dir", work, &CHUNK.to_string(), volume, operation])
-        .args(arguments)
+/// One of a task's volumes. Its commands run on the task's agent.
+#[derive(Debug, Clone, Copy)]
+pub struct Directory<'a> {
+    pub holder: &'a Holder,
+    pub id: &'a str,
+    /// The work directory to use if the host is no longer an agent.
+    work: &'a str,
 }
 
 impl Holder {
-    /// For each of the task's volumes, a command to run on the task's agent that prints the volume's size in KiB. The
-    /// command fails if the data is gone or still in use.
-    pub fn measure(&self, work: &str) -> impl Iterator<Item = Command> {
-        self.volumes.iter().map(move |volume| command(work, "measure", volume, [&self.task]))
+    pub fn directories<'a>(&'a self, work: &'a str) -> impl Iterator<Item = Directory<'a>> {
+        self.volumes.iter().map(move |id| Directory { holder: self, id, work })
     }
 }
 
-/// The operation that copies the data of one persistent volume into another.
-#[derive(Debug, Clone, Copy)]
-pub struct Transfer<'a> {
-    /// The old task, whose volume contains the data to copy.
-    pub from: &'a Holder,
-    /// The task that receives the data.
-    pub to: &'a Holder,
-    pub(super) work: &'a str,
-    pub(super) old: &'a str,
-    pub(super) new: &'a str,
-}
-
-impl Transfer<'_> {
-    /// The command for the receiving agent that prints the state of the transfer: `swapped`, `copied` or `pending`.
-    pub fn state(&self) -> Command {
-        command(self.work, "state", self.new, [self.old])
+impl Directory<'_> {
+    fn command(&self, operation: &str) -> Command {
+        let script = joined([include_str!("volume.sh")]);
+        Command::bash(&script, ["/etc/mesos-slave/work_dir", self.work, self.id, operation])
     }
 
-    /// The command for the source agent that prints the size of the source volume in KiB.
+    /// The volume's path in the container. Marathon makes IDs of the form `APP#PATH#UUID`.
+    pub fn container_path(&self) -> &str {
+        self.id.split('#').nth(1).unwrap_or_default()
+    }
+
+    /// Prints the size in KiB.
+    pub fn size(&self) -> Command {
+        self.command("measure")
+    }
+
+    /// Like [`Directory::size`], but fails if the volume is in use.
     pub fn measure(&self) -> Command {
-        command(self.work, "measure", self.old, [&self.from.task])
+        self.size().arg(&self.holder.task)
     }
 
-    /// The command for the receiving agent that fails unless `size` KiB of disk space are free.
+    /// Prints nothing if the volume is empty.
+    pub fn list(&self) -> Command {
+        self.command("list")
+    }
+
+    /// Fails unless `size` KiB of disk space are free.
     pub fn require_room(&self, size: u64) -> Command {
-        command(self.work, "require_room", self.new, [&size.to_string()])
+        self.command("require_room").arg(size.to_string())
     }
 
-    /// The command for the receiving agent that starts the transfer. If the source volume is on the same agent, the
-    /// command copies the data directly. Otherwise, it unpacks the chunks that [`Transfer::write`] sends afterwards.
-    pub fn begin(&self, run: &str, size: u64) -> Command {
-        let how = if self.from.host == self.to.host { "copy" } else { "unpack" };
-        command(self.work, "begin", self.new, [self.old, run, &size.to_string(), how])
+    /// Prints how far the copy of `source` has come: `pending`, `copied` or `swapped`.
+    pub fn state(&self, source: &str) -> Command {
+        self.command("state").arg(source)
     }
 
-    /// The command for the source agent that prints chunk `number` of the data, counted from 0. It prints nothing after
-    /// the last chunk.
-    pub fn read(&self, run: &str, number: u64) -> Command {
-        command(self.work, "read_chunk", self.old, [run, &number.to_string()]).long_answer()
+    /// Prints the volume as a tar archive. Fails if the volume is in use.
+    pub fn send(&self) -> Command {
+        self.command("send").arg(&self.holder.task)
     }
 
-    /// The command for the source agent that removes the temporary chunk files.
-    pub fn end_reading(&self, run: &str) -> Command {
-        command(self.work, "end_reading", self.old, [run])
+    /// Unpacks an archive from standard input beside the volume. With one more argument, copies that volume instead.
+    pub fn receive(&self, run: &str, size: u64) -> Command {
+        self.command("receive").args([run, &size.to_string()])
     }
 
-    /// The command for the receiving agent that writes a chunk of the data. An empty chunk marks the end of the data.
-    pub fn write(&self, run: &str, number: u64, chunk: Vec<u8>) -> Command {
-        command(
-            self.work,
-            "write_chunk",
-            self.new,
-            [self.old, run, &number.to_string(), &chunk.len().to_string()],
-        )
-        .stdin(chunk)
+    /// Marks what the run has received as the complete copy of `source`.
+    pub fn accept(&self, source: &str, run: &str) -> Command {
+        self.command("accept").args([source, run])
     }
 
-    /// The command for the receiving agent that waits a few seconds for the copy to finish, and prints the state of the
-    /// transfer.
-    pub fn await_copy(&self, run: &str) -> Command {
-        command(self.work, "await_copy", self.new, [self.old, run])
+    /// Replaces the volume with the copy of `source`, and prints the directory that now has its previous content.
+    pub fn swap(&self, source: &str) -> Command {
+        self.command("swap").args([source, &self.holder.task])
     }
 
-    /// The command for the receiving agent that replaces the volume's directory with the copy. It moves the volume's
-    /// previous contents aside, and prints the directory that now has them.
-    pub fn swap(&self) -> Command {
-        command(self.work, "swap", self.new, [self.old, &self.to.task])
+    /// Like [`Directory::accept`] and [`Directory::swap`], for all volumes of the task.
+    pub fn replace_all(&self, source: &str, run: &str) -> Command {
+        self.command("replace").args([source, run, &self.holder.task]).args(&self.holder.volumes)
     }
 }

@@ -1,6 +1,7 @@
 //! `backup`: saves the data of a running cluster to a file or to standard output.
 
 use std::collections::BTreeSet;
+use std::io::{self, BufReader};
 use std::time::Instant;
 
 use bytesize::ByteSize;
@@ -9,7 +10,7 @@ use jiff::Timestamp;
 
 use super::{Common, Exit, Failure};
 use crate::line::Answer;
-use crate::report::{Changes, Paint as _, copy_to_output, eprintln, json_line, println};
+use crate::report::{Changes, Paint as _, Stdout, eprintln, json_line, println};
 use crate::support::change::{Change, Terminal};
 use crate::support::dash::{self, DASH};
 use crate::support::host_args::HostArgs;
@@ -44,7 +45,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     if is_streamed {
         dash::reserve_output(common)?;
     }
-    load::check_output(&args.hosts.inventory, "--out", Some(&*args.out).filter(|_| !is_streamed))?;
+    load::check_output(&args.hosts.inventory, "--out", (!is_streamed).then_some(&*args.out))?;
     let prepared = Prepared::load_for_inspection(common, &args.hosts)?;
     let now = Timestamp::now();
     let writer = if is_streamed { Writer::for_stream(now) } else { Writer::create(&args.out, now) }?;
@@ -66,7 +67,8 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     if let Some(archive) = archive.as_ref().filter(|_| is_streamed) {
         // The program that reads the backup from the pipe may be slow, so let Ctrl-C exit immediately. That is safe,
         // because the hosts are already unlocked.
-        prepared.interrupts.interruptible(|| copy_to_output(archive.whole.clone())).map_err(|error| {
+        let mut whole = BufReader::with_capacity(1 << 18, archive.whole.clone());
+        prepared.interrupts.interruptible(|| io::copy(&mut whole, &mut Stdout)).map_err(|error| {
             Failure::usage(Explanation::new(
                 format!("{name} is incomplete: {error}"),
                 "Fix the problem with the receiving program or disk, and run the command again.",

@@ -26,8 +26,8 @@ pub use log::Log;
 pub use plan::{show_brief_plan, show_plan};
 pub use screen::screen;
 pub(crate) use screen::{
-    Paint, copy_to_output, divert_output, eprint, eprintln, indented, lost_output, on_terminal, own, plain,
-    print, print_stderr, println, show, show_raw, show_verbatim,
+    Paint, Stdout, divert_output, eprint, eprintln, indented, lost_output, on_terminal, own, plain, print,
+    print_stderr, println, show, show_raw, show_verbatim,
 };
 pub use table::{
     Changes, HostStatus, show_apps, show_earlier_runs, show_grid, show_hosts, show_paragraphs, show_problems,

@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
-use std::io::{Error, Read};
+use std::io::Error;
 use std::os::fd::AsFd;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{LazyLock, OnceLock};
@@ -124,13 +124,18 @@ pub(crate) fn divert_output() {
     IS_DIVERTED.store(true, Ordering::SeqCst);
 }
 
-/// Copies a file to standard output. A closed pipe is an error here, although the other output functions ignore it.
-pub(crate) fn copy_to_output(mut file: impl Read) -> Result<(), Error> {
-    let mut buffer = vec![0; 1 << 16];
-    while let count @ 1.. = file.read(&mut buffer)? {
-        write(std::io::stdout().lock(), &buffer[..count])?;
+/// Standard output, for data. A closed pipe is an error here, although the other output functions ignore it.
+pub(crate) struct Stdout;
+
+impl std::io::Write for Stdout {
+    fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+        write(std::io::stdout().lock(), bytes)?;
+        Ok(bytes.len())
     }
-    Ok(())
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        Ok(())
+    }
 }
 
 /// The first failure to write on standard output.

@@ -17,22 +17,23 @@ pub(crate) const DASH: &str = "-";
 /// in these arguments.
 const INPUTS: [&str; 3] = ["inventory", "file", "plan"];
 
-/// The only command and argument for which `-` means standard output.
-const STREAMED: (&str, &str) = ("backup", "out");
+/// The only commands and arguments for which `-` means standard output.
+const STREAMED: [(&str, &str); 2] = [("backup", "out"), ("save", "out")];
 
 /// Rejects any path argument of `command` that could create a file or directory named `-`. A user who types `-` expects
 /// the output to go to a pipe, and would not notice that secrets were left in a file.
 pub(crate) fn check(command: &clap::Command, matches: &ArgMatches) -> Result<(), Failure> {
     for argument in command.get_arguments().filter(|it| !INPUTS.contains(&it.get_id().as_str())) {
         let id = argument.get_id().as_str();
-        let is_streamed = |path: &Utf8Path| path.as_str() == DASH && (command.get_name(), id) == STREAMED;
+        let is_streamed =
+            |path: &Utf8Path| path.as_str() == DASH && STREAMED.contains(&(command.get_name(), id));
         let mut paths = matches.try_get_many::<Utf8PathBuf>(id).ok().flatten().into_iter().flatten();
         if let Some(path) = paths.find(|path| has_dash(path) && !is_streamed(path)) {
             let option = argument.get_long().map_or_else(|| id.to_uppercase(), |long| format!("--{long}"));
             return Err(Failure::usage(Explanation::new(
                 format!(
                     "`{option} {path}` is not allowed: `-` cannot be used as a file or directory name, \
-                     and only `backup --out -` writes to standard output"
+                     and only `backup` and `apps save` write to standard output"
                 ),
                 "Choose another path.",
             )));
@@ -56,6 +57,12 @@ pub(crate) fn open_backup<'f>(
     if file.as_str() != DASH {
         return Ok((Archive::open(file)?, file.as_str()));
     }
+    let name = "standard input";
+    Ok((Archive::receive(name, reserve_input(inventory)?)?, name))
+}
+
+/// Reserves standard input for a backup.
+pub(crate) fn reserve_input(inventory: &Utf8Path) -> Result<std::io::StdinLock<'static>, Failure> {
     if inventory.as_str() == DASH {
         return Err(Failure::usage(Explanation::new(
             "the inventory and the backup cannot both come from standard input",
@@ -69,8 +76,7 @@ pub(crate) fn open_backup<'f>(
             "Pipe the backup in from a program such as age or gpg, or specify a file.",
         )));
     }
-    let name = "standard input";
-    Ok((Archive::receive(name, stdin.lock())?, name))
+    Ok(stdin.lock())
 }
 
 /// Reserves standard output for a backup. All other output goes to standard error from now on.

@@ -157,6 +157,14 @@ Examples:
   calico-mesos-install apps recover inventory.toml /shop/db
   calico-mesos-install apps recover inventory.toml /shop/db --release";
 
+pub(crate) const APPS_SAVE: &str = "\
+Examples:
+  calico-mesos-install apps save inventory.toml /shop/ledger --out ledger.tar";
+
+pub(crate) const APPS_LOAD: &str = "\
+Examples:
+  calico-mesos-install apps load inventory.toml /shop/ledger ledger.tar";
+
 pub(crate) const APPS_REMOVE: &str = "\
 Examples:
   calico-mesos-install apps remove inventory.toml stars";

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use apps::logs::{self, Reader};
-use apps::recovery::{CHUNK, Recovery, Transfer};
+use apps::recovery::{Directory, Recovery};
 use apps::view::App;
 use facts::{Answer, Question};
 use serde_json::json;
@@ -51,6 +51,7 @@ impl Agent {
     }
 }
 
+const SIZE: usize = 3_000_005;
 const OLD: &str = "volumes/roles/db/db#data#old";
 const NEW: &str = "volumes/roles/db/db#data#new";
 
@@ -67,7 +68,7 @@ fn fill(from: &Agent, to: &Agent) -> String {
     from.shell(&format!(
         "mkdir -p '{OLD}/sub dir' && cd '{OLD}' && chmod 710 . && head -c {} /dev/urandom >file && ln file 'sub dir/hard' &&
         ln -s /etc/hostname link && echo x >.hidden && chmod 604 .hidden",
-        6 * CHUNK + 5
+        SIZE
     ));
     described(from, OLD)
 }
@@ -76,44 +77,46 @@ fn described(agent: &Agent, directory: &str) -> String {
     agent.shell(&format!("cd '{directory}' && find . -printf '%p %y %m %n %l %Ts\\n' | sort && cksum file"))
 }
 
-/// Passes at most `most` chunks, each twice, as after a lost connection.
-fn stream(transfer: &Transfer<'_>, from: &Agent, to: &Agent, run: &str, most: u64) {
-    to.text(&transfer.begin(run, 1));
-    for number in 0..most {
-        let chunk = from.run(&transfer.read(run, number)).unwrap();
-        assert!(from.run(&transfer.read(run, number)).unwrap() == chunk);
-        (0..2).for_each(|_| drop(to.run(&transfer.write(run, number, chunk.clone())).unwrap()));
-        if chunk.is_empty() {
-            from.text(&transfer.end_reading(run));
-            return;
-        }
-    }
-}
-
-fn await_copy(transfer: &Transfer<'_>, to: &Agent, run: &str) {
-    while to.text(&transfer.await_copy(run)) == "pending" {}
+/// Passes the first `bytes` of the archive on.
+fn stream(
+    (old, new): (Directory<'_>, Directory<'_>),
+    [from, to]: [&Agent; 2],
+    run: &str,
+    bytes: usize,
+) -> bool {
+    let mut archive = from.run(&old.send()).unwrap();
+    archive.truncate(bytes);
+    to.run(&new.receive(run, 1).stdin(archive)).is_ok()
 }
 
 #[test]
 fn a_volume_is_copied_to_another_agent_after_a_killed_run() {
     let directory = testkit::directory::for_scripts();
     let [from, to] = ["a", "b"].map(|name| Agent::new(directory.path(), name));
-    let (old, recovery) = (fill(&from, &to), recovery("b"));
+    let (content, recovery) = (fill(&from, &to), recovery("b"));
     // The source has lost the agent's role, and with it the setting.
     from.shell("rm setting");
-    let transfer = recovery.transfers(from.0.to_str().unwrap()).next().unwrap();
-    assert!(from.text(&transfer.measure()).parse::<usize>().unwrap() > 6 * CHUNK / 1024);
+    let (old, new) = recovery.transfers(from.0.to_str().unwrap()).next().unwrap();
+    assert!(from.text(&old.measure()).parse::<usize>().unwrap() > SIZE / 1024);
 
-    stream(&transfer, &from, &to, "killed", 2);
-    assert_eq!(to.text(&transfer.state()), "pending");
-    assert!(to.run(&transfer.swap()).is_err(), "an incomplete copy is not put in place");
-    stream(&transfer, &from, &to, "next", 100);
-    await_copy(&transfer, &to, "next");
-    let aside = to.text(&transfer.swap());
-    assert_eq!([to.text(&transfer.swap()), to.text(&transfer.state())], [&aside, "swapped"]);
-    assert_eq!([described(&from, OLD), described(&to, NEW)], [old.as_str(); 2]);
-    assert_eq!(to.shell(&format!("cat '{aside}/file'; ls -A '{aside}/..'")), "newer\nnewer");
+    assert!(!stream((old, new), [&from, &to], "cut", SIZE / 2));
+    assert!(stream((old, new), [&from, &to], "killed", usize::MAX));
+    assert_eq!(to.text(&new.state(old.id)), "pending");
+    assert!(to.run(&new.swap(old.id)).is_err(), "an unconfirmed copy is not put in place");
+    assert!(stream((old, new), [&from, &to], "next", usize::MAX));
+    (0..2).for_each(|_| drop(to.text(&new.accept(old.id, "next"))));
+    let aside = to.text(&new.swap(old.id));
+    assert_eq!([to.text(&new.swap(old.id)), to.text(&new.state(old.id))], [&aside, "swapped"]);
+    assert_eq!([described(&from, OLD), described(&to, NEW)], [content.as_str(); 2]);
+    assert_eq!(
+        to.shell(&format!("cat '{aside}/file'; ls -A '{aside}/..' '{aside}/../..' | grep -c spool; :")),
+        "newer\n0"
+    );
     assert_eq!(from.shell("ls -A volumes"), "roles");
+
+    assert!(stream((old, new), [&from, &to], "load", usize::MAX));
+    let [aside, again] = [(); 2].map(|()| to.text(&new.replace_all("loaded", "load")));
+    assert_eq!([described(&to, NEW), described(&to, &aside), again], [content.as_str(), &content, &aside]);
 }
 
 #[test]
@@ -121,19 +124,19 @@ fn a_swap_on_one_agent_is_finished_after_its_first_rename() {
     let directory = testkit::directory::for_scripts();
     let agent = Agent::new(directory.path(), "a");
     let recovery = recovery("a");
-    let transfer = recovery.transfers("unused").next().unwrap();
-    assert!(agent.run(&transfer.measure()).unwrap_err().contains("is its disk mounted?"));
-    let old = fill(&agent, &agent);
-    assert!(agent.run(&transfer.require_room(1 << 60)).unwrap_err().contains("free up space"));
-    agent.text(&transfer.begin("run", 1));
-    await_copy(&transfer, &agent, "run");
+    let (old, new) = recovery.transfers("unused").next().unwrap();
+    assert!(agent.run(&old.measure()).unwrap_err().contains("is its disk mounted?"));
+    let content = fill(&agent, &agent);
+    assert!(agent.run(&new.receive("run", 1 << 60).arg(old.id)).unwrap_err().contains("free up space"));
+    agent.text(&new.receive("run", 1).arg(old.id));
+    agent.text(&new.accept(old.id, "run"));
 
     let here = "volumes/recovered/db#data#new/db#data#old";
     agent.shell(&format!("echo \"$PWD/{NEW}\" >'{here}/place' && mv '{NEW}' '{here}/newer' && mkdir '{NEW}' && touch '{NEW}/written'"));
-    assert!(agent.run(&transfer.swap()).is_err(), "what was written meanwhile is not deleted");
+    assert!(agent.run(&new.swap(old.id)).is_err(), "what was written meanwhile is not deleted");
     agent.shell(&format!("rm '{NEW}/written'"));
-    agent.text(&transfer.swap());
-    assert_eq!([described(&agent, OLD), described(&agent, NEW)], [old.as_str(); 2]);
+    agent.text(&new.swap(old.id));
+    assert_eq!([described(&agent, OLD), described(&agent, NEW)], [content.as_str(); 2]);
     assert_eq!(agent.shell(&format!("cat '{here}/newer/file'")), "newer");
 }
 

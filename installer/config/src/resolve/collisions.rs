@@ -76,7 +76,7 @@ fn in_texts(value: &Value, only_urls: bool) -> Vec<(IpAddr, &Place)> {
             let url = text.split_once("://").map(|(_, rest)| rest.split('/').next().unwrap_or_default());
             let server = url.map(|url| url.rsplit('@').next().unwrap_or_default());
             let server = server.map(|server| server.split(':').next().unwrap_or_default());
-            let address = server.or(Some(text.as_str()).filter(|_| !only_urls));
+            let address = server.or((!only_urls).then_some(text.as_str()));
             address.and_then(|text| Some((text.parse().ok()?, &value.place))).into_iter().collect()
         }
         Kind::List(items) => items.iter().flat_map(|item| in_texts(item, only_urls)).collect(),

@@ -353,7 +353,7 @@ fn a_damaged_or_half_authority_is_never_replaced() {
     local::replace(&bench.path("tls/ca.key"), b"not a key", 0o600).unwrap();
     assert!(matches!(bench.load(Access::Issue, now()), Err(TlsError::Damaged { .. })));
     fs_err::write(bench.path("tls/ca.key"), b"\0GITCRYPT\0\xff").unwrap();
-    assert!(matches!(bench.load(Access::Issue, later(25 * 24)), Err(TlsError::Locked { .. })));
+    assert!(matches!(bench.load(Access::Issue, later(31 * 24)), Err(TlsError::Locked { .. })));
     fs_err::write(bench.path("tls/ca.key"), key).unwrap();
     bench.issue(now());
     // A key that other users can read is no longer private.

@@ -232,7 +232,7 @@ fn settings(words: &[Value], kwargs: Kwargs, _: &State) -> TeraResult<Value> {
         };
         let next = words.get(index + 1).copied().filter(|next| !next.starts_with('-'));
         let value = value.or(next).unwrap_or("true");
-        all.extend(Some(value).filter(|_| of == Some(name)));
+        all.extend((of == Some(name)).then_some(value));
         let known = settings.entry(name).and_modify(|known| known.push(',')).or_default();
         known.push_str(value);
     }

@@ -5,6 +5,7 @@
 //! times, as long as the work makes progress in between.
 
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
+use std::io::{Read, Write};
 use std::time::{Duration, Instant};
 
 use super::{Attempts, HostError, Reconnect, store};
@@ -162,6 +163,24 @@ impl<'a> Connection<'a> {
     /// Runs a command that must not be repeated if the connection is lost.
     pub(super) fn run_once(&mut self, command: &Command) -> Result<Output, TransportError> {
         self.session()?.run(command)
+    }
+
+    /// Runs a command that streams its input and output, and so cannot be repeated.
+    pub(super) fn stream(
+        &mut self,
+        command: &Command,
+        input: &mut dyn Read,
+        output: &mut dyn Write,
+    ) -> Result<Output, TransportError> {
+        let result = self.session()?.stream(command, input, output);
+        // The session is unusable now, but the caller may have changes to undo.
+        if result.is_err()
+            && self.session.take().is_some()
+            && let Ok(session) = (self.again)(Attempts::Several)
+        {
+            let _ = self.resume(session);
+        }
+        result
     }
 
     /// Switches to `session`, a new session on the host after its reboot. Takes the host's lock again if the run held

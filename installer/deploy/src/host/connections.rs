@@ -1,6 +1,7 @@
 //! The connections through which application handling reaches the hosts of a cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, Read, Write};
 use std::time::{Duration, Instant};
 
 use apps::{Drains, Event, Hosts, Procedure, Stop};
@@ -10,6 +11,7 @@ use model::diagnostic::{Explain as _, Explanation};
 use planner::plan::Invocation;
 use transport::Command;
 
+use super::meter::Meter;
 use super::{Cancel, Connect, Host, HostError, Progress};
 
 /// Uses the connections that it is lent, which may hold locks. It connects to any other host on first use, and again
@@ -97,6 +99,47 @@ impl Hosts for Connections<'_> {
 
     fn run(&mut self, host: &HostName, what: &str, command: &Command) -> Result<Vec<u8>, Explanation> {
         self.on(host, |host| host.execute(what, command))
+    }
+
+    fn stream(
+        &mut self,
+        (host, command): (&HostName, &Command),
+        what: &str,
+        input: &mut dyn Read,
+        output: &mut dyn Write,
+    ) -> Result<(), Explanation> {
+        let (mut report, cancel) = (self.report.take(), self.cancel.clone());
+        let mut remind =
+            |text| report.iter_mut().for_each(|report| report(Event::Progress(String::clone(&text))));
+        let meter = Meter::new(&cancel, &mut remind);
+        let result =
+            self.on(host, |host| host.stream(what, command, &mut meter.of(input), &mut meter.of(output)));
+        self.report = report;
+        result.map_err(|why| if cancel.is_cancelled() { "interrupted".into() } else { why })
+    }
+
+    fn pipe(
+        &mut self,
+        from: (&HostName, &Command),
+        to: (&HostName, &Command),
+        what: &str,
+    ) -> Result<(), Explanation> {
+        let of_source = |why: Explanation| why.prefixed(format!("{}: ", from.0));
+        let mut source = self.open(from.0).map_err(of_source)?;
+        let (mut reader, mut writer) = io::pipe().map_err(|error| Explanation::of(&error))?;
+        std::thread::scope(|scope| {
+            let send = move || source.stream(what, from.1, &mut io::empty(), &mut writer);
+            let sending = std::thread::Builder::new().spawn_scoped(scope, send);
+            let sending = sending.map_err(|error| Explanation::of(&error))?;
+            let received = self.stream(to, what, &mut reader, &mut io::sink());
+            drop(reader);
+            let sent = sending.join().unwrap_or(Err(HostError::Internal));
+            // Either failure causes the other.
+            match (received, sent.map_err(|error| of_source(error.explanation()))) {
+                (Err(why), Err(other)) => Err(why.and(other)),
+                (received, sent) => received.and(sent),
+            }
+        })
     }
 
     fn run_once(&mut self, host: &HostName, what: &str, command: Command) -> Result<(), Explanation> {

@@ -10,6 +10,7 @@ mod error;
 mod guard;
 #[cfg(feature = "test-support")]
 pub mod memory;
+mod meter;
 mod reboot;
 mod remote;
 mod store;
@@ -133,6 +134,20 @@ pub trait Host: Send {
     /// # Errors
     /// The connection or the command failed; `what` describes the command.
     fn execute(&mut self, _what: &str, _command: &transport::Command) -> Result<Vec<u8>, HostError> {
+        Err(HostError::Internal)
+    }
+
+    /// Runs a command that must succeed, with input and output of any size. It fails if the connection is lost.
+    ///
+    /// # Errors
+    /// The connection, the command, `input` or `output` failed; `what` describes the command.
+    fn stream(
+        &mut self,
+        _what: &str,
+        _command: &transport::Command,
+        _input: &mut dyn std::io::Read,
+        _output: &mut dyn std::io::Write,
+    ) -> Result<(), HostError> {
         Err(HostError::Internal)
     }
 

@@ -442,6 +442,17 @@ impl Host for RemoteHost<'_> {
         }
     }
 
+    fn stream(
+        &mut self,
+        what: &str,
+        command: &Command,
+        input: &mut dyn std::io::Read,
+        output: &mut dyn std::io::Write,
+    ) -> Result<(), HostError> {
+        let finished = self.connection.stream(command, input, output)?;
+        if finished.success() { Ok(()) } else { Err(HostError::command(what, &finished)) }
+    }
+
     fn invoke(&mut self, invocation: &Invocation) -> Result<(), HostError> {
         self.invoke_with_progress(invocation, &mut |_| {})
     }

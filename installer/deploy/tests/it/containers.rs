@@ -54,7 +54,8 @@ fn running(bench: &Bench) -> Vec<String> {
 /// The reason of a1's step that has this text.
 fn reason(done: &Done, text: &str) -> String {
     let plan = done.plans.iter().find(|plan| plan.host.as_str() == "a1").unwrap();
-    plan.steps.iter().find(|step| step.action.to_string().contains(text)).unwrap().reason.clone()
+    let step = plan.steps.iter().find(|step| step.action.to_string().contains(text));
+    step.unwrap_or_else(|| panic!("no step has `{text}`: {:?}", plan.steps)).reason.clone()
 }
 
 #[test]

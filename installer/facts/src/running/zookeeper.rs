@@ -33,7 +33,7 @@ pub(super) fn questions(servers: &[Server]) -> impl Iterator<Item = Question> {
 /// Returns `None` if the responses to [`questions`] do not locate all candidates.
 pub(super) fn candidates(servers: &[Server], answers: &[Answer]) -> Option<Vec<Candidate>> {
     let (mut dump, mut clients) = (None, BTreeMap::new());
-    for (server, answers) in servers.iter().zip(answers.chunks_exact(2)) {
+    for (server, answers) in servers.iter().zip(answers.as_chunks::<2>().0) {
         dump = dump.or(answers[0].text().filter(|text| text.contains("Sessions with Ephemerals")));
         for (session, address) in answers[1].text().iter().flat_map(|text| text.lines()).filter_map(client) {
             let is_local = address.starts_with("127.") || address.contains(':');
@@ -45,8 +45,11 @@ pub(super) fn candidates(servers: &[Server], answers: &[Answer]) -> Option<Vec<C
     }
     let dump = dump?;
     // A server lists at least the connection of the query.
-    let is_complete =
-        answers.chunks_exact(2).all(|it| it[1].text().is_some_and(|text| text.trim_start().starts_with('/')));
+    let is_complete = answers
+        .as_chunks::<2>()
+        .0
+        .iter()
+        .all(|it| it[1].text().is_some_and(|text| text.trim_start().starts_with('/')));
     let (mut session, mut candidates) = ("", Vec::new());
     for line in dump.lines().skip_while(|line| !line.starts_with("Sessions with Ephemerals")) {
         session = line.strip_suffix(':').unwrap_or(session);

@@ -1,11 +1,13 @@
 //! Refuses the takeover of daemons that run in an unknown way.
 
-use super::{Input, Problem, Subject};
+use super::{Input, Problem, Subject, at};
 use crate::takeover::{has_secrets, layout};
 use facts::finding::Level;
 use facts::running::Program;
 
 pub(super) const LAYOUT: &str = "layout";
+
+const CREDENTIALS: &str = "/etc/mesos/credentials";
 
 pub(super) fn unknown(input: &Input<'_>) -> Vec<Problem> {
     // A container may be a second instance, so it counts only if the role's own unit does not run.
@@ -16,8 +18,16 @@ pub(super) fn unknown(input: &Input<'_>) -> Vec<Problem> {
         };
         Vec::from_iter(Program::ALL.into_iter().filter(|program| host.has(program.role())).filter(is_found))
     };
-    let hosts =
-        Vec::from_iter(input.hosts.iter().map(|it| (&it.host.name, &*it.facts.running, programs(it))));
+    let hosts = Vec::from_iter(input.hosts.iter().map(|subject| {
+        layout::Candidate {
+            name: &subject.host.name,
+            running: &subject.facts.running,
+            programs: programs(subject),
+            has_our_credentials: at(&subject.desired.files, CREDENTIALS)
+                .zip(at(&subject.facts.files, CREDENTIALS))
+                .is_some_and(|(planned, now)| now.digest == Some(planned.digest())),
+        }
+    }));
     let refusal = layout::refusal(&hosts, input.hosts.iter().any(|subject| has_secrets(subject.desired)));
     Vec::from_iter(refusal.map(|why| Problem {
         host: None,

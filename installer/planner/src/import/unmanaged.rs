@@ -21,7 +21,12 @@ pub(super) fn check_layout(site: &Site, calico_only: bool) -> Result<(), Explana
         };
         Vec::from_iter(Program::ALL.into_iter().filter(is_needed))
     };
-    let hosts = Vec::from_iter(site.hosts.iter().map(|host| (&host.name, &host.running, programs(host))));
+    let hosts = Vec::from_iter(site.hosts.iter().map(|host| layout::Candidate {
+        name: &host.name,
+        running: &host.running,
+        programs: programs(host),
+        has_our_credentials: false,
+    }));
     layout::refusal(&hosts, false).map_or(Ok(()), Err)
 }
 

@@ -63,7 +63,7 @@ impl MemoryWorkload {
         });
         // A container that has run since it was noted has another start time.
         let has_run = |name: &String| self.containers.get(name).is_some_and(|it| it.crashes);
-        let noted = |name: &String| format!("{name} {} {name}\n", u8::from(has_run(name)));
+        let noted = |name: &String| format!("{name} {} {name} image\n", u8::from(has_run(name)));
         let items = [
             ("docker", Some(format!("0\n{}", self.restarts))),
             ("containers", Some(inspected.collect())),

@@ -31,30 +31,37 @@ pub(crate) fn obstacle(running: &Running, program: Program) -> Option<String> {
     }
 }
 
-/// Explains all obstacles to taking over the listed programs of each host. `has_secrets` is whether the cluster is to
-/// get the tool's credentials.
-pub(crate) fn refusal(
-    hosts: &[(&HostName, &Running, Vec<Program>)],
-    has_secrets: bool,
-) -> Option<Explanation> {
-    let setting = |running: &'_ Running, program: Program, name: &str| {
+/// A host of the site.
+pub(crate) struct Candidate<'a> {
+    pub(crate) name: &'a HostName,
+    pub(crate) running: &'a Running,
+    /// The programs to take over.
+    pub(crate) programs: Vec<Program>,
+    /// Whether the master's credentials are those of the secrets file already, as on a host that has lost its receipt.
+    pub(crate) has_our_credentials: bool,
+}
+
+/// Explains all obstacles to a takeover. `has_secrets` is whether the cluster is to get the tool's credentials.
+pub(crate) fn refusal(hosts: &[Candidate<'_>], has_secrets: bool) -> Option<Explanation> {
+    let setting = |running: &Running, program: Program, name: &str| {
         running.services.get(&program)?.settings.get(name).cloned()
     };
     // Only the tool's secrets can keep these passwords, and they replace the masters' list of principals.
     let needs_secrets = has_secrets
-        || hosts.iter().any(|(_, running, _)| {
+        || hosts.iter().any(|Candidate { running, .. }| {
             setting(running, Program::Marathon, "http_credentials").is_some()
                 || setting(running, Program::MesosMaster, "zk").is_some_and(|url| url.contains('@'))
         });
     let mut reasons: BTreeMap<String, Vec<&HostName>> = BTreeMap::new();
-    for (host, running, programs) in hosts {
+    for Candidate { name, running, programs, has_our_credentials } in hosts {
         let loses_principals = needs_secrets
+            && !has_our_credentials
             && programs.contains(&Program::MesosMaster)
             && setting(running, Program::MesosMaster, "credentials").is_some();
         let principals = "mesos-master has its own credentials, which the secrets for Marathon and ZooKeeper would replace";
         let obstacles = programs.iter().filter_map(|program| obstacle(running, *program));
         for reason in obstacles.chain(loses_principals.then(|| principals.to_owned())) {
-            reasons.entry(reason).or_default().push(host);
+            reasons.entry(reason).or_default().push(name);
         }
     }
     let reasons =

@@ -60,8 +60,37 @@ pub(crate) fn data_outlasts_a_reboot_or_its_loss_is_named(lab: &mut Lab) {
     an_interrupted_recovery_on_another_agent_is_finished(lab);
     lab.apps("remove", &["/plain", "--yes"]).exit(0);
     the_host_of_a_database_is_retired(lab);
+    a_volume_is_saved_and_loaded(lab);
     lab.apps("remove", &["/store"]).exit(0);
     lab.await_tasks(0);
+}
+
+fn a_volume_is_saved_and_loaded(lab: &Lab) {
+    let listed = lab.apps("list", &["/store"]).exit(0);
+    let host = app_line(&listed)["tasks"][0]["host"].as_str().unwrap();
+    let in_volume = |script: &str| lab.on(host, &format!("cd \"$({DIRECTORY})\" && {script}"));
+    let describe = "find . -mindepth 1 -printf '%p %y %m %n %l\\n' | sort && cksum rows born";
+    let saved = in_volume(&format!(
+        "head -c 3M /dev/urandom >rows && chmod 604 rows && ln rows hard && ln -s x link && {describe}"
+    ));
+    let procedure = Procedure::on_page("docs/volumes.md", "save-and-load").until(lab, "apps save");
+    in_volume("echo later >rows");
+    procedure.finish(lab);
+    assert_eq!(in_volume(describe), saved);
+    assert_eq!(lab.on(host, &format!("cat {RECOVERED}/*/loaded-*/newer/rows")), "later");
+
+    // The pipe is never read, so the run is killed during the copy.
+    let mut save = std::process::Command::new(system::TOOL);
+    save.args(["apps", "save", "inventory.toml", "/store", "--yes", "--out", "-"]).current_dir(lab.path(""));
+    let mut save = save.stdout(std::process::Stdio::piped()).spawn().unwrap();
+    lab.eventually_on(host, "the copy", "pgrep -f '[ ]send store[.]'");
+    save.kill().unwrap();
+    save.wait().unwrap();
+    lab.eventually_on(host, "the task", "pgrep -xf 'sleep 360002'");
+    let file = lab.path("store.tar");
+    lab.apps("load", &["/store", file.as_str(), "--yes"]).exit(0);
+    assert_eq!(in_volume(describe), saved);
+    lab.run("status", &[]).exit(0);
 }
 
 fn a_loss_needs_an_option_of_its_own(lab: &mut Lab) {

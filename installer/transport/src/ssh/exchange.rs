@@ -1,6 +1,6 @@
 //! Runs a command on a channel: writes its input and reads both output streams concurrently.
 
-use std::io::{self, Read, Write as _};
+use std::io::{self, Read, Write};
 use std::time::{Duration, Instant};
 
 use super::link::{Call, Interrupted, Link};
@@ -16,6 +16,9 @@ const BURST: usize = 8;
 /// How many bytes at the end of a command's standard error are always kept. Earlier output may be discarded, because
 /// standard error is needed only for messages.
 const STDERR_TAIL: usize = 64 * 1024;
+
+/// How many bytes of streamed output are held back, since the end marker and the login shell's last words may be in them.
+const STDOUT_TAIL: usize = 64 * 1024;
 
 /// The inactivity timeout that applies until the login shell has started the command. It is used only for commands
 /// whose standard input stays open.
@@ -49,6 +52,8 @@ pub(super) enum ExchangeError {
     Refused(ssh2::Error),
     /// The local input cannot be read.
     Input(io::Error),
+    /// The streamed output cannot be written.
+    Output(io::Error),
 }
 
 /// The limits of a command: the overall timeout (which may change while it runs), the inactivity timeout, and the
@@ -60,7 +65,8 @@ pub(super) struct Timeouts<'a> {
     pub(super) answer: u64,
 }
 
-/// Runs `line` in a POSIX shell, with standard input from `input` and standard output to `stdout`.
+/// Runs `line` in a POSIX shell, with standard input from `input` and standard output to `stdout`. With a `sink`, the
+/// output moves on to it as it arrives.
 ///
 /// # Errors
 /// See [`ExchangeError`]. An exit status other than 0 is not an error.
@@ -68,14 +74,26 @@ pub(super) fn run(
     link: &Link,
     line: &str,
     input: &mut dyn Read,
-    stdout: &mut Vec<u8>,
+    (stdout, mut sink): (&mut Vec<u8>, Option<&mut dyn Write>),
     timeout: Timeouts<'_>,
 ) -> Result<Finished, ExchangeError> {
-    bounded(link, || {
+    let finished = bounded(link, || {
         let mut exchange = Exchange::start(link, line, Input::new(input), stdout, timeout)?;
-        while !exchange.step()? {}
+        while !exchange.step()? {
+            if let Some(sink) = sink.as_mut().filter(|_| exchange.has_begun && exchange.stdout.len() > CHUNK)
+            {
+                let ready = exchange.stdout.len() - STDOUT_TAIL;
+                sink.write_all(exchange.stdout.drain(..ready).as_slice()).map_err(ExchangeError::Output)?;
+                // The wait for the sink was not the host's silence.
+                exchange.clock.heard = Instant::now();
+            }
+        }
         exchange.finish()
-    })
+    })?;
+    if let Some(sink) = sink.filter(|_| finished.has_begun) {
+        sink.write_all(&std::mem::take(stdout)).map_err(ExchangeError::Output)?;
+    }
+    Ok(finished)
 }
 
 /// Runs `work`. If it fails after the server has sent more data than the connection allows, the error is replaced by
@@ -220,7 +238,7 @@ impl<'a> Input<'a> {
     /// Reads the next chunk if the buffer is empty and the source is not exhausted.
     fn fill(&mut self) -> io::Result<()> {
         if self.state == InputState::Reading && self.sent == self.buffer.len() {
-            self.buffer = vec![0; CHUNK];
+            self.buffer.resize(CHUNK, 0);
             let count = self.source.read(&mut self.buffer)?;
             self.buffer.truncate(count);
             self.sent = 0;

@@ -150,18 +150,25 @@ impl SshConnector {
         let left = until.saturating_duration_since(Instant::now());
         let timeout = Timeouts { limit: &|| left, silence: left, answer: self.options.limits.answer };
         let mut stdout = Vec::new();
-        let finished =
-            exchange::run(link, &line, &mut preamble.expose_secret().as_bytes(), &mut stdout, timeout)
-                .map_err(|broken| match broken {
-                    ExchangeError::Limit | ExchangeError::Silence(_) => {
-                        self.dialer.timed_out(endpoint, "sudo or a login script")
-                    }
-                    ExchangeError::TooMuch => no_commands(endpoint),
-                    ExchangeError::Full => TransportError::unreachable(session::one_channel(endpoint)),
-                    ExchangeError::Lost(error) => no_commands(endpoint).caused_by(error),
-                    ExchangeError::Refused(error) => no_commands(endpoint).caused_by(error),
-                    ExchangeError::Input(error) => no_commands(endpoint).caused_by(error),
-                })?;
+        let finished = exchange::run(
+            link,
+            &line,
+            &mut preamble.expose_secret().as_bytes(),
+            (&mut stdout, None),
+            timeout,
+        )
+        .map_err(|broken| match broken {
+            ExchangeError::Limit | ExchangeError::Silence(_) => {
+                self.dialer.timed_out(endpoint, "sudo or a login script")
+            }
+            ExchangeError::TooMuch => no_commands(endpoint),
+            ExchangeError::Full => TransportError::unreachable(session::one_channel(endpoint)),
+            ExchangeError::Lost(error) => no_commands(endpoint).caused_by(error),
+            ExchangeError::Refused(error) => no_commands(endpoint).caused_by(error),
+            ExchangeError::Input(error) | ExchangeError::Output(error) => {
+                no_commands(endpoint).caused_by(error)
+            }
+        })?;
         if !finished.has_begun {
             return Err(TransportError::unreachable(session::not_started(endpoint, &finished, &stdout)));
         }

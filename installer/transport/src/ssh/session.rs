@@ -1,6 +1,6 @@
 //! A session over SSH: commands as root, and uploads.
 
-use std::io::{self, Read, Seek, SeekFrom};
+use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -85,20 +85,22 @@ impl SshSession {
         what: &str,
         command: &Command,
         input: &mut dyn Read,
-        stdout: &mut Vec<u8>,
+        (stdout, sink): (&mut Vec<u8>, Option<&mut dyn Write>),
         timeout: Timeouts<'_>,
         stalled: fn(Explanation) -> TransportError,
     ) -> Result<Finished, TransportError> {
         let link = self.link()?;
         let preamble = self.elevation.preamble();
         let mut input = preamble.expose_secret().as_bytes().chain(input);
-        let finished = exchange::run(link, &self.elevation.line(command), &mut input, stdout, timeout)
-            .map_err(|broken| {
-                // Discard the connection, because late output from this command would mix with the output of the next
-                // one.
-                self.link = None;
-                self.broken(what, broken, timeout, stalled)
-            })?;
+        let finished =
+            exchange::run(link, &self.elevation.line(command), &mut input, (stdout, sink), timeout).map_err(
+                |broken| {
+                    // Discard the connection, because late output from this command would mix with the output of the next
+                    // one.
+                    self.link = None;
+                    self.broken(what, broken, timeout, stalled)
+                },
+            )?;
         self.begun(finished, stdout)
     }
 
@@ -161,6 +163,9 @@ impl SshSession {
                 "make the file readable",
             ))
             .caused_by(error),
+            ExchangeError::Output(error) => {
+                TransportError::broken(format!("cannot pass on the data from {place}")).caused_by(error)
+            }
         }
     }
 
@@ -198,11 +203,31 @@ impl Session for SshSession {
         let limit = command.time_limit().unwrap_or(limit.min(remaining_budget));
         let timeout = Timeouts { limit: &|| limit, silence: self.limits.silence, answer };
         let input = &mut command.input();
-        let finished =
-            self.exchange(&quoted(command), command, input, &mut stdout, timeout, TransportError::broken);
+        let finished = self.exchange(
+            &quoted(command),
+            command,
+            input,
+            (&mut stdout, None),
+            timeout,
+            TransportError::broken,
+        );
         pace.took(&place, begun.elapsed(), USUAL);
         let finished = finished?;
         Ok(Output { status: finished.status, stdout, stderr: finished.stderr })
+    }
+
+    fn stream(
+        &mut self,
+        command: &Command,
+        input: &mut dyn Read,
+        output: &mut dyn Write,
+    ) -> Result<Output, TransportError> {
+        let Limits { silence, answer, .. } = self.limits;
+        let timeout = Timeouts { limit: &|| Duration::MAX, silence, answer };
+        let output = (&mut Vec::new(), Some(output));
+        let Finished { status, stderr, .. } =
+            self.exchange(&quoted(command), command, input, output, timeout, TransportError::broken)?;
+        Ok(Output { status, stdout: Vec::new(), stderr })
     }
 
     fn upload(&mut self, upload: &Upload<'_>, progress: &mut dyn FnMut(u64)) -> Result<(), TransportError> {
@@ -235,8 +260,14 @@ impl Session for SshSession {
         pace.begin();
         let what = format!("the upload to {}", upload.target);
         let timeout = Timeouts { limit: &limit, silence: limits.silence.min(STALLED), answer: limits.answer };
-        let finished =
-            self.exchange(&what, &command, &mut source, &mut Vec::new(), timeout, TransportError::lost);
+        let finished = self.exchange(
+            &what,
+            &command,
+            &mut source,
+            (&mut Vec::new(), None),
+            timeout,
+            TransportError::lost,
+        );
         pace.took(&place, begun.elapsed(), pace.time_for(bytes));
         let finished = finished?;
         if finished.status != 0 {

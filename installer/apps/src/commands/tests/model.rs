@@ -358,16 +358,24 @@ impl Services for Model {
             command.words().iter().map(String::as_str).skip_while(|word| !word.starts_with("shop_app."));
         let has = |directory: &str| self.data.contains_key(directory);
         match Vec::from_iter(words)[..] {
-            [_, "measure", _] => return "1".to_owned(),
+            [_, "measure", ..] => return "1".to_owned(),
             [_, "state", _] if has("copy") => return "copied".to_owned(),
             [_, "state", _] if has("newer") => return "swapped".to_owned(),
             [_, "state", _] => return "pending".to_owned(),
-            [volume, "read_chunk", _, "0"] => return self.data[volume].clone(),
-            [_, "begin", ..] => _ = self.data.insert("spool".to_owned(), String::new()),
-            [_, "write_chunk", ..] => {
-                *self.data.get_mut("spool").unwrap() += &String::from_utf8_lossy(command.input())
+            [volume, "list"] => return self.data.get(volume).cloned().unwrap_or_default(),
+            [volume, "send", _] => {
+                assert!(self.tasks.get(volume).is_none_or(|task| task.state == State::Suspended));
+                return self.data[volume].clone();
             }
-            [_, "await_copy", ..] => self.rename("spool", "copy"),
+            [_, "receive", ..] => {
+                _ = self.data.insert("spool".to_owned(), String::from_utf8_lossy(command.input()).into())
+            }
+            [_, "accept", ..] => self.rename("spool", "copy"),
+            [volume, "replace", ..] => {
+                assert_eq!(self.tasks[volume].state, State::Suspended);
+                self.rename(volume, &format!("aside-{}", self.data.len()));
+                self.rename("spool", volume);
+            }
             [volume, "swap", ..] if has("copy") => {
                 assert_eq!(self.tasks[volume].state, State::Suspended);
                 self.rename(volume, "newer");

@@ -201,3 +201,70 @@ fn a_repeated_launch_that_succeeds_forgets_the_earlier_version() {
     assert_eq!(model.launch(&database("newer schema"), PLAIN).kind, AppOutcome::Running);
     assert_eq!(model.fake.launches.len(), 0);
 }
+
+const SNAPSHOT: SnapshotOptions<'_> = SnapshotOptions {
+    app: ID,
+    task: None,
+    file: "db.tar",
+    dry_run: false,
+    timeout: DEPLOY.timeout,
+    run: "run",
+};
+
+impl Model {
+    fn with_data(data: &str) -> (Self, String) {
+        let mut model = Self::running(&database("db"));
+        let task = model.live().remove(0);
+        model.data.insert(task.clone(), data.to_owned());
+        (model, task)
+    }
+
+    fn save(&mut self) -> (Outcome, Vec<u8>) {
+        let mut file = Vec::new();
+        (self.command(|session| save(session, SNAPSHOT, &mut file, || Ok(()))), file)
+    }
+
+    fn load(&mut self, file: &[u8]) -> Outcome {
+        let file = &mut std::io::Cursor::new(file);
+        let index = crate::volume_file::Index::verify("db.tar", file).unwrap();
+        self.command(|session| load(session, SNAPSHOT, (&index, file), || Ok(())))
+    }
+}
+
+#[test]
+fn a_task_runs_again_wherever_its_save_or_load_is_stopped() {
+    let (_, file) = Model::with_data("orders").0.save();
+    at_every_step(|fault| {
+        let [(mut saved, source), (mut loaded, target)] = ["orders", "earlier"].map(Model::with_data);
+        (saved.fake.planned, loaded.fake.planned) = (Some(fault), Some(fault));
+        let (outcome, written) = saved.save();
+        assert!(outcome.kind == AppOutcome::Failed || written == file, "{fault:?}: {outcome:?}");
+        loaded.load(&file);
+        assert!(loaded.data.values().any(|data| data == "earlier"), "{fault:?}");
+        for model in [&saved, &loaded] {
+            let is_recorded = fault.0 == Fault::Kill && !model.fake.records.is_empty();
+            assert!(model.definition()["instances"] == 1 || is_recorded, "{fault:?}");
+        }
+
+        let has_happened = saved.fake.next_run() | loaded.fake.next_run();
+        for model in [&mut saved, &mut loaded] {
+            // Marathon needs a moment to start the task.
+            (0..5).for_each(|_| drop(model.view()));
+        }
+        assert_eq!(
+            (saved.save().1, loaded.load(&file).kind),
+            (file.clone(), AppOutcome::Running),
+            "{fault:?}"
+        );
+        assert_eq!(
+            (saved.live(), loaded.live(), &*loaded.data[&target]),
+            (vec![source], vec![target], "orders")
+        );
+        has_happened
+    });
+}
+
+#[test]
+fn a_lost_volume_is_not_saved_from_its_empty_replacement() {
+    assert_outcome(&Model::after_a_loss().save().0, AppOutcome::Failed, "it has a lost volume");
+}

@@ -8,6 +8,7 @@ mod remove;
 mod render;
 mod session;
 mod show;
+mod snapshot;
 
 use camino::Utf8PathBuf;
 use clap::Subcommand;
@@ -51,6 +52,12 @@ enum Verb {
     /// Recover a task's data from its lost volume. Newer data is moved aside, and nothing is deleted.
     #[command(after_long_help = examples::APPS_RECOVER)]
     Recover(RecoverArgs),
+    /// Save a task's persistent volumes to a file. The task is stopped for the copy.
+    #[command(after_long_help = examples::APPS_SAVE)]
+    Save(SaveArgs),
+    /// Replace a task's persistent volumes with saved ones. Their data is moved aside, and nothing is deleted.
+    #[command(after_long_help = examples::APPS_LOAD)]
+    Load(LoadArgs),
     /// Remove applications or groups with their tasks, and release their volumes.
     #[command(after_long_help = examples::APPS_REMOVE)]
     Remove(RemoveArgs),
@@ -180,6 +187,47 @@ struct RecoverArgs {
     /// also cancels an unfinished recovery.
     #[arg(long)]
     release: bool,
+    #[command(flatten)]
+    copy: CopyArgs,
+}
+
+/// Arguments of `apps save`.
+#[derive(Debug, clap::Args)]
+struct SaveArgs {
+    #[command(flatten)]
+    volume: VolumeArgs,
+    /// The file to write, or `-` for standard output. An existing file is replaced once the new one is complete.
+    #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
+    out: Utf8PathBuf,
+}
+
+/// Arguments of `apps load`.
+#[derive(Debug, clap::Args)]
+struct LoadArgs {
+    #[command(flatten)]
+    volume: VolumeArgs,
+    /// A file from `apps save`, of this application or another, or `-` for standard input.
+    file: Utf8PathBuf,
+}
+
+/// The arguments that `apps save` and `apps load` share.
+#[derive(Debug, clap::Args)]
+struct VolumeArgs {
+    #[command(flatten)]
+    hosts: HostArgs,
+    /// The application ID.
+    #[arg(value_parser = parse_id)]
+    app: String,
+    /// The task, if several have volumes. A unique part of its ID is enough.
+    #[arg(long)]
+    task: Option<String>,
+    #[command(flatten)]
+    copy: CopyArgs,
+}
+
+/// The options of commands that copy the data of volumes.
+#[derive(Debug, clap::Args)]
+struct CopyArgs {
     /// Show the plan without changing anything.
     #[arg(long)]
     dry_run: bool,
@@ -213,6 +261,8 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         Verb::Logs(args) => logs::run(common, args),
         Verb::Restart(args) => launch::restart(common, args),
         Verb::Recover(args) => recover::run(common, args),
+        Verb::Save(args) => snapshot::save(common, args),
+        Verb::Load(args) => snapshot::load(common, args),
         Verb::Remove(args) => remove::run(common, args),
     }
 }

@@ -16,7 +16,7 @@ fn a_running_quorum_is_not_switched_to_tls_or_from_it_member_by_member() {
     };
     let mut bench = Bench::with(&inventory);
     with_tls(&mut bench, "etcd.service");
-    insta::assert_snapshot!(bench.findings(), @"fail peer-tls m1: etcd.service is running with TLS between its members, and the run would restart it without TLS: members with and without TLS cannot form a quorum | Restore the `[tls]` settings that the members use, or first stop the service on all its hosts (`systemctl stop etcd.service`), as described in docs/tls.md; the next run starts all members together.");
+    insta::assert_snapshot!(bench.findings(), @"fail peer-tls m1: etcd.service is running with TLS between its members, and the run would restart it without TLS: members with and without TLS cannot form a quorum | Restore the `[tls]` settings that the members use, or first stop the service on all its hosts (`systemctl stop etcd.service`), as described in docs/tls.md; no task starts until the next run starts all members together.");
     let mut stopped = Bench::with(&inventory);
     with_tls(&mut stopped, "other.service");
     assert_eq!(stopped.findings(), "", "a quorum that is stopped starts as a whole");

@@ -167,11 +167,12 @@ fn a_new_host_alone_begins_no_cluster() {
 
 #[test]
 fn members_with_expired_certificates_restart_together() {
+    const YEAR: &str = "validity = '365d'\nrenew_before = '30d'";
     let operator = Operator::new();
-    let installed = operator.saved(0, "");
-    let on = |day| operator.run(day, "").after(&installed);
+    let installed = operator.saved(0, YEAR);
+    let on = |day| operator.run(day, YEAR).after(&installed);
     assert_eq!(on(300).of_check("tls-expiry", "m1"), "");
-    let (due, expired) = (on(340), operator.saved(366, "").after(&installed));
+    let (due, expired) = (on(340), operator.saved(366, YEAR).after(&installed));
     let standing = due.problems(checks::Command::Status);
     assert!(standing.len() == 5 && !standing.iter().any(|finding| finding.fails()), "{standing:?}");
     assert!(standing[0].seen.contains(" expires on 2025-10-04 "), "{standing:?}");
@@ -185,7 +186,7 @@ fn members_with_expired_certificates_restart_together() {
     // An interrupted run has renewed one of them.
     let renewed = expired;
     let mut expired = on(366);
-    *expired.facts("m1") = operator.run(366, "").after(&renewed).facts["m1"].clone();
+    *expired.facts("m1") = operator.run(366, YEAR).after(&renewed).facts["m1"].clone();
     assert_eq!(expired.takes_turns(), [false; 2]);
 }
 

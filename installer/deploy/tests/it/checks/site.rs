@@ -64,7 +64,7 @@ fn a_wrong_clock_on_this_machine_refuses_only_certificates_that_the_hosts_would_
     let ahead = with(-2, -2);
     assert!(ahead.contains("2 h ahead of the hosts' clocks") && ahead.contains(refusal), "{ahead}");
     assert!(with(-2, 0).starts_with(refusal), "the clock is corrected, but the certificates were kept");
-    assert!(with(20_000, 20_000).contains(refusal), "they would have expired");
+    assert!(with(90_000, 90_000).contains(refusal), "they would have expired");
 }
 
 #[test]
