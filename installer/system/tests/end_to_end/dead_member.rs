@@ -2,10 +2,10 @@
 
 use crate::harness::Lab;
 
-/// The dead master is the one whose etcd the agent's Docker names first. No task may run, since Docker restarts.
+/// The dead master is the one whose etcd the agent's relay tries first. No task may run, since Docker restarts.
 pub(crate) fn harms_no_agent(lab: &Lab) {
     lab.on("agent-1", "docker network create --driver calico --ipam-driver calico shop");
-    let own = "grep -o 'etcd://[^:]*' /etc/systemd/system/docker.service.d/calico-mesos.conf | cut -d / -f 3";
+    let own = "grep -o 'https://[^:]*' /etc/systemd/system/etcd-relay.service | sed -n '1s|.*/||p'";
     let dead = lab.on("agent-1", own);
     lab.on(&dead, "systemctl stop etcd");
     lab.on("agent-1", "systemctl restart docker");

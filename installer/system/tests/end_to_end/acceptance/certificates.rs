@@ -1,6 +1,6 @@
-//! Certificates and the CA are replaced as docs/tls.md says. That restarts Docker, whose tasks move between the agents.
+//! Certificates and the CA are replaced as docs/tls.md says. All tasks keep running.
 
-use super::replacing_tasks;
+use super::keeping_tasks;
 use crate::harness::Lab;
 
 pub(crate) fn replace_with_one_master(lab: &mut Lab) {
@@ -14,7 +14,7 @@ pub(super) fn replace_with_three_masters(lab: &mut Lab) {
 fn replace(lab: &Lab, hosts: &[&str]) {
     keep_certificate(lab);
     hosts.iter().for_each(|host| fs_err::remove_file(lab.path(&format!("tls/{host}.pem"))).unwrap());
-    replacing_tasks(lab, || drop(lab.apply().exit(0)));
+    keeping_tasks(lab, || drop(lab.apply().exit(0)));
     assert!(!etcd_accepts_the_kept_certificate(lab));
 }
 
@@ -22,7 +22,7 @@ pub(super) fn replace_ca(lab: &mut Lab) {
     keep_certificate(lab);
     for authorities in [vec!["ca", "ca_2"], vec!["ca_2", "ca"], vec!["ca_2"]] {
         lab.set("tls", "authorities", authorities);
-        replacing_tasks(lab, || drop(lab.apply().exit(0)));
+        keeping_tasks(lab, || drop(lab.apply().exit(0)));
     }
     assert!(!etcd_accepts_the_kept_certificate(lab));
 }

@@ -15,9 +15,10 @@ pub(crate) fn renew_expired_certificates(lab: &mut Lab) {
     }
     let status = lab.run("status", &[]).exit(1);
     assert!(status.host("master-2").to_string().contains("expired"), "{status}");
-    let tasks = lab.tasks();
+    let (count, docker) = (lab.tasks().len(), lab.started("agent-1", "docker"));
     let procedure = Procedure::of("expired-certificates").until(lab, "apply");
-    assert_ne!(lab.await_tasks(tasks.len()), tasks, "Docker has restarted");
+    lab.await_tasks(count);
+    assert_eq!(lab.started("agent-1", "docker"), docker);
     procedure.finish(lab);
 }
 
