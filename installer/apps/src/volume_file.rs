@@ -1,6 +1,6 @@
 //! The file of `apps save`: a tar archive for each of a task's volumes, and then an index.
 //!
-//! The index is a line of JSON, padded to [`INDEX`] bytes. It comes last, so that the file is written in one pass, and
+//! The index is a line of JSON, padded to 16 KiB. It comes last, so that the file is written in one pass, and
 //! `tar` can read it.
 
 use std::io::{self, BufReader, Read, Seek, SeekFrom, Write};

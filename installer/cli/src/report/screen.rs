@@ -116,7 +116,7 @@ pub(crate) fn show_raw(text: &str) {
     }
 }
 
-/// Whether standard output is reserved for [`copy_to_output`].
+/// Whether standard output is reserved for [`Stdout`].
 static IS_DIVERTED: AtomicBool = AtomicBool::new(false);
 
 /// From now on, sends all text that would go to standard output to standard error instead.

@@ -54,11 +54,7 @@ fn obstacles_on_the_hosts_of_others_are_found_before_a_change_and_their_remedies
     );
     let run = lab.apply().exit(0);
     let proxies = lab.on("agent-1", "docker info -f '{{.HTTPProxy}} {{.NoProxy}}'");
-    assert_eq!(
-        proxies.trim(),
-        format!("http://127.0.0.1:9 ,{}", lab.address(101)),
-        "only etcd is reached directly"
-    );
+    assert_eq!(proxies.trim(), "http://127.0.0.1:9", "the relay on loopback needs no exception");
     assert_eq!(run.totals(), [2, 0, 0, 0, 0], "{run}");
     run.assert_check("unit-files", "agent-1", &["existing drop-in", "http-proxy.conf"]);
     let own = |event: &&serde_json::Value| {
@@ -80,8 +76,7 @@ fn protections_must_be_chosen_for_a_running_service(lab: &mut Lab) {
     }
     lab.set("access", "secrets", "secrets.toml");
     lab.set("access", "firewall", "nftables");
-    // Only without TLS would Docker send its requests for etcd to the site's proxy.
-    lab.set("tls", "mode", "off");
+    lab.set("tls", "mode", "generate");
     lab.set("vars", "marathon_options", toml::toml! { mesos_user = "nobody" });
     lab.set("vars", "mesos_hardening", true);
     lab.set("vars", "state_copy", true);

@@ -47,6 +47,7 @@ fn users_become_root_through_sudo_and_passwords_stay_secret() {
     let table = lab.inventory["ssh"].as_table_mut().unwrap();
     table.remove("become_password_file");
     lab.set("ssh", "user", "deploy");
+    assert_eq!(lab.apply().exit(0).totals(), [2, 0, 0, 0, 0], "the firewall admits the other user's tunnels");
     lab.on("master-1", "echo '# by hand' >> /etc/zookeeper/zoo.cfg");
     assert_eq!(lab.apply().exit(0).totals(), [1, 1, 0, 0, 0]);
     lab.run("reset", &["--yes", "--purge-data"]).exit(0);
