@@ -303,10 +303,9 @@ impl Directory<'_> {
                     read_key(&self.key_path())?;
                     return Err(TlsError::NoKey { key: self.key_path(), host: host.name.clone() });
                 };
-                // Do not revoke the old certificate in a routine replacement, because services keep using it until they
-                // restart. A replacement is routine if it is a renewal, or if the previous CA issued the certificate.
+                // Do not revoke a certificate of the previous CA, because services keep using it until they restart.
                 if let Some(old) = &old
-                    && (fits || !is_of(old, authority)?)
+                    && !is_of(old, authority)?
                 {
                     self.drafts.push(self.copies.forget(&old.certificate)?);
                     self.used.push(old.certificate.clone());

@@ -43,7 +43,6 @@ impl Cluster {
             let copies = Copies::new(dir);
             drafts.extend(copies.keep(&theirs).ok()?);
             drafts.push(Draft::over(&dir.join(format!("{host}.pem")), Some(pem.clone())));
-            drafts.push(copies.forget(&ours).ok()?);
         }
         let certificate = certificate::described(&format!("the certificate of {host}"), pem, &theirs).ok()?;
         Some(Renewed { host: host.clone(), certificate, drafts })

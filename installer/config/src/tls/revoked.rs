@@ -77,8 +77,8 @@ impl Copies {
         self.0.join(format!("{serial}.planned"))
     }
 
-    /// Builds the cluster's certificate revocation list (CRL). It lists every issued certificate that is neither in use
-    /// nor expired. `key` is the path of the CA key. If that key is not available, the CRL is recorded as [`Unsigned`].
+    /// Builds the cluster's certificate revocation list (CRL). It lists every issued certificate whose key is not in use,
+    /// unless it has expired. `key` is the path of the CA key. If that key is not available, the CRL is recorded as [`Unsigned`].
     pub(super) fn revoke(
         &self,
         cluster: &mut Cluster,
@@ -87,11 +87,14 @@ impl Copies {
         now: Timestamp,
     ) -> Result<(), TlsError> {
         let failed = || TlsError::library("cannot create the certificate revocation list");
+        let key_of = |certificate: &X509| certificate.public_key()?.public_key_to_der();
+        // A renewal keeps the key, so all certificates of a key stay valid while it is in use, and are revoked together.
+        let keys = used.iter().map(key_of).collect::<Result<BTreeSet<_>, _>>().map_err(failed())?;
         let used = used.iter().map(|used| serial(used)).collect::<Result<BTreeSet<String>, _>>()?;
         let mut revoked = Vec::new();
         for certificate in self.all()? {
             let is_over = certificate::end(&certificate).map_err(failed())? <= now;
-            if !is_over && !used.contains(&serial(&certificate)?) {
+            if !is_over && !keys.contains(&key_of(&certificate).map_err(failed())?) {
                 revoked.push(certificate);
             }
         }
@@ -99,6 +102,7 @@ impl Copies {
         let owners = revoked.iter().map(owner).collect::<Result<BTreeMap<_, _>, TlsError>>()?;
         let mut names: Vec<&String> = owners.values().collect();
         names.sort();
+        names.dedup();
         let note = match names.as_slice() {
             [] => "an empty certificate revocation list".to_owned(),
             names => format!("the certificate revocation list, with entries for {}", few(names)),

@@ -155,6 +155,17 @@ fn by_default_each_run_leaves_certificates_for_five_years() {
 }
 
 #[test]
+fn a_replaced_key_is_revoked_with_the_certificate_from_before_its_renewal() {
+    let (bench, time) = (Bench::new(GENERATE), later(21 * 24));
+    bench.issue(now());
+    let first = serial(&bench, "m");
+    assert!(bench.issue(time).revoked_hosts.is_empty());
+    fs_err::remove_file(bench.path("tls/m.pem")).unwrap();
+    let cluster = bench.issue(time);
+    assert!(cluster.revoked_hosts.len() == 2 && revoked(&bench, &cluster).contains(&first));
+}
+
+#[test]
 fn a_preview_replaces_no_certificate() {
     let bench = Bench::new(GENERATE);
     let first = bench.issue(now());
