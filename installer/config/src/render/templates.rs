@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use super::context;
+use crate::resolve::HostVars;
 use crate::roles::{Catalogue, Role};
 use crate::shell::{Library, RUNS_IN};
 use data::template::{Shape, Template};
@@ -41,22 +42,23 @@ pub(super) struct Reads {
     pub(super) tls: bool,
     /// Whether the template reads `host.roles` or `host.containerizers`.
     pub(super) roles: bool,
-    /// Whether the template reads a field of `host` other than `roles` and `containerizers`.
+    /// Whether the template reads a field of `host` other than `roles` and `containerizers`, or its reverse name.
     pub(super) host: bool,
 }
 
 impl Reads {
     fn new(template: &Template) -> Self {
-        let host = template.members("host");
+        let (host, vars) = (template.members("host"), template.members("vars"));
+        let reverse_name = vars.as_ref().is_none_or(|names| names.contains(HostVars::REVERSE_NAME));
         let is_of_roles = |name: &String| ["containerizers", "roles"].contains(&name.as_str());
         Self {
-            vars: template.members("vars"),
+            vars,
             secrets: template.members("secrets"),
             printed_secrets: template.printed_members("secrets"),
             exports: template.members("exports"),
             tls: template.members("tls").is_none_or(|members| !members.is_empty()),
             roles: host.as_ref().is_none_or(|members| members.iter().any(is_of_roles)),
-            host: host.is_none_or(|members| !members.iter().all(is_of_roles)),
+            host: reverse_name || host.is_none_or(|members| !members.iter().all(is_of_roles)),
         }
     }
 }

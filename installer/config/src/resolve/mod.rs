@@ -335,9 +335,9 @@ impl ClusterHost {
         self.roles.iter().any(|has| has.as_str() == role || service_of(has) == role)
     }
 
-    /// Whether both hosts have the same roles and variables.
+    /// Whether both hosts have the same roles and variables, apart from their reverse names.
     pub(crate) fn is_like(&self, other: &Self) -> bool {
-        self.vars == other.vars
+        self.vars.is_like(&other.vars)
             && self.containerizers == other.containerizers
             && self.attributes == other.attributes
             && self.roles.iter().map(|role| &role.value).eq(other.roles.iter().map(|role| &role.value))

@@ -23,6 +23,15 @@ pub struct HostVars {
 }
 
 impl HostVars {
+    /// The variable that, like the host's name, differs between hosts that are otherwise alike.
+    pub(crate) const REVERSE_NAME: &str = "host_reverse_name";
+
+    /// Whether all values but the reverse name are equal.
+    pub(super) fn is_like(&self, other: &Self) -> bool {
+        let counts = |(name, _): &(&VarName, &Json)| name.as_str() != Self::REVERSE_NAME;
+        self.shared == other.shared && self.own.iter().filter(counts).eq(other.own.iter().filter(counts))
+    }
+
     /// The value of a variable.
     pub fn get<Name: Ord + ?Sized>(&self, name: &Name) -> Option<&Json>
     where

@@ -571,6 +571,19 @@ fn equal_agents_each_get_their_own_full_name() {
 }
 
 #[test]
+fn agents_that_differ_only_in_their_reverse_names_are_copies() {
+    let inventory = "cluster = { name = 't', release = '0.28', containerizers = ['mesos'] }
+        hosts = [
+            { name = 'm', address = '10.0.0.1', roles = ['master'] },
+            { name = 'a{1..3}', address = '10.0.1.{1..3}', roles = ['agent'], vars.host_reverse_name = 'old-{1..3}' },
+        ]";
+    let hosts = testkit::fixtures::rendered(inventory, &Data::built_in()).unwrap();
+    assert!(Arc::ptr_eq(&hosts[2].scripts, &hosts[3].scripts), "the third agent is a copy");
+    let copy = format!("{:?}", hosts[3]);
+    assert!(copy.contains("10.0.1.3 old-3") && !copy.contains("old-2"));
+}
+
+#[test]
 fn only_two_agents_are_rendered_in_full_whatever_their_roles_and_routing() {
     for vars in ["", "ip_pool_ipip = true", "calico_bgp_peers = { '10.9.0.1' = 65001 }"] {
         let inventory = format!(
