@@ -12,8 +12,8 @@ mod remove;
 mod replicas;
 mod rollback;
 mod safety;
+mod save_and_load;
 mod session;
-mod snapshot;
 #[cfg(test)]
 mod tests;
 mod transfer;
@@ -25,5 +25,5 @@ pub use logs::{LogsOptions, logs};
 pub use outcome::{AppOutcome, CommandError, Outcome};
 pub use recover::{RecoverOptions, recover};
 pub use remove::remove;
+pub use save_and_load::{FileOptions, load, save};
 pub use session::Session;
-pub use snapshot::{SnapshotOptions, load, save};

@@ -161,10 +161,23 @@ swap() {
     flush && rm -rf -- "$here"/.spool-* "$here/place" && [ -d "$here/newer" ] && echo "$here/newer"
 }
 
-# replace SOURCE RUN TASK VOLUME...: puts the spools of all of a task's volumes in place, in one command.
+# unswap SOURCE: puts the volume's own data back.
+unswap() {
+    here=$recovered/$1
+    [ -d "$here/newer" ] || return 0
+    [ -d "$here/copy" ] || { directory_of "$id" >"$here/place" && mv -T -- "$(<"$here/place")" "$here/copy"; } || return
+    mv -T -- "$here/newer" "$(<"$here/place")" && flush
+}
+
+# replace SOURCE RUN TASK VOLUME...: puts the spools of all of a task's volumes in place, or of none.
 replace() {
+    trap '' HUP PIPE
     for id in "${@:4}"; do recovered=${recovered%/*}/$id && accept "$1" "$2" || exit; done
-    for id in "${@:4}"; do recovered=${recovered%/*}/$id && swap "$1" "$3" || exit; done
+    for id in "${@:4}"; do
+        recovered=${recovered%/*}/$id && (swap "$1" "$3") && continue
+        for id in "${@:4}"; do recovered=${recovered%/*}/$id && unswap "$1"; done
+        exit 1
+    done
 }
 
 "$@"

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use apps::logs::{self, Reader};
-use apps::recovery::{Directory, Recovery};
+use apps::recovery::{Directory, Holder, Recovery};
 use apps::view::App;
 use facts::{Answer, Question};
 use serde_json::json;
@@ -117,6 +117,26 @@ fn a_volume_is_copied_to_another_agent_after_a_killed_run() {
     assert!(stream((old, new), [&from, &to], "load", usize::MAX));
     let [aside, again] = [(); 2].map(|()| to.text(&new.replace_all("loaded", "load")));
     assert_eq!([described(&to, NEW), described(&to, &aside), again], [content.as_str(), &content, &aside]);
+}
+
+#[test]
+fn a_load_that_fails_at_the_second_volume_restores_the_first() {
+    let directory = testkit::directory::for_scripts();
+    let agent = Agent::new(directory.path(), "a");
+    let holder = json!({"task": "db.1", "host": "a", "volumes": ["first", "second"]});
+    let holder: Holder = serde_json::from_value(holder).unwrap();
+    agent.shell("mkdir -p volumes/roles/db/first && echo own >volumes/roles/db/first/file");
+    agent.shell("mkdir -p volumes/recovered/{first,second}/.spool-run/data");
+    let replace = holder.directories("unused").next().unwrap().replace_all("loaded", "run");
+    assert!(agent.run(&replace).unwrap_err().contains("has no directory second"));
+    assert_eq!(agent.shell("cat volumes/roles/db/first/file"), "own");
+
+    agent.shell("mkdir volumes/roles/db/second");
+    assert_eq!(agent.text(&replace).lines().count(), 2);
+    assert_eq!(
+        agent.shell("ls volumes/roles/db/first; cat volumes/recovered/first/loaded/newer/file"),
+        "own"
+    );
 }
 
 #[test]

@@ -202,14 +202,8 @@ fn a_repeated_launch_that_succeeds_forgets_the_earlier_version() {
     assert_eq!(model.fake.launches.len(), 0);
 }
 
-const SNAPSHOT: SnapshotOptions<'_> = SnapshotOptions {
-    app: ID,
-    task: None,
-    file: "db.tar",
-    dry_run: false,
-    timeout: DEPLOY.timeout,
-    run: "run",
-};
+const TO_FILE: FileOptions<'_> =
+    FileOptions { app: ID, task: None, file: "db.tar", dry_run: false, timeout: DEPLOY.timeout, run: "run" };
 
 impl Model {
     fn with_data(data: &str) -> (Self, String) {
@@ -221,13 +215,13 @@ impl Model {
 
     fn save(&mut self) -> (Outcome, Vec<u8>) {
         let mut file = Vec::new();
-        (self.command(|session| save(session, SNAPSHOT, &mut file, || Ok(()))), file)
+        (self.command(|session| save(session, TO_FILE, &mut file, || Ok(()))), file)
     }
 
     fn load(&mut self, file: &[u8]) -> Outcome {
         let file = &mut std::io::Cursor::new(file);
         let index = crate::volume_file::Index::verify("db.tar", file).unwrap();
-        self.command(|session| load(session, SNAPSHOT, (&index, file), || Ok(())))
+        self.command(|session| load(session, TO_FILE, (&index, file), || Ok(())))
     }
 }
 

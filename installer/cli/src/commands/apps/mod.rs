@@ -6,9 +6,9 @@ mod logs;
 mod recover;
 mod remove;
 mod render;
+mod save_and_load;
 mod session;
 mod show;
-mod snapshot;
 
 use camino::Utf8PathBuf;
 use clap::Subcommand;
@@ -261,8 +261,8 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         Verb::Logs(args) => logs::run(common, args),
         Verb::Restart(args) => launch::restart(common, args),
         Verb::Recover(args) => recover::run(common, args),
-        Verb::Save(args) => snapshot::save(common, args),
-        Verb::Load(args) => snapshot::load(common, args),
+        Verb::Save(args) => save_and_load::save(common, args),
+        Verb::Load(args) => save_and_load::load(common, args),
         Verb::Remove(args) => remove::run(common, args),
     }
 }

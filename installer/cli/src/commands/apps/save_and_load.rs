@@ -10,7 +10,7 @@ use crate::support::change::confirm;
 use crate::support::dash::{self, DASH};
 use crate::support::hosts::Prepared;
 use crate::support::load::check_output;
-use apps::commands::{self, AppOutcome, SnapshotOptions};
+use apps::commands::{self, AppOutcome, FileOptions};
 use apps::volume_file::Index;
 use local::Unfinished;
 use model::diagnostic::Explanation;
@@ -64,9 +64,9 @@ impl VolumeArgs {
         if self.copy.dry_run { Kind::Inspect } else { Kind::ChangeHosts }
     }
 
-    fn options<'a>(&'a self, file: &'a str, prepared: &'a Prepared) -> SnapshotOptions<'a> {
+    fn options<'a>(&'a self, file: &'a str, prepared: &'a Prepared) -> FileOptions<'a> {
         let (app, task, run) = (&self.app, self.task.as_deref(), &prepared.run);
-        SnapshotOptions { app, task, file, dry_run: self.copy.dry_run, timeout: self.copy.timeout, run }
+        FileOptions { app, task, file, dry_run: self.copy.dry_run, timeout: self.copy.timeout, run }
     }
 
     fn confirm(&self, common: &Common, prepared: &Prepared) -> Result<(), Failure> {

@@ -15,7 +15,7 @@ use crate::volumes::work_directory;
 use model::diagnostic::{Explanation, commas};
 
 #[derive(Debug, Clone, Copy)]
-pub struct SnapshotOptions<'a> {
+pub struct FileOptions<'a> {
     pub app: &'a str,
     /// A part of the task's ID; needed if several tasks have volumes.
     pub task: Option<&'a str>,
@@ -32,11 +32,11 @@ pub struct SnapshotOptions<'a> {
 /// [`AppOutcome::Failed`] or [`AppOutcome::Differs`]. The caller holds the hosts' locks.
 pub fn save<E: From<CommandError>>(
     session: &mut Session<'_>,
-    options: SnapshotOptions<'_>,
+    options: FileOptions<'_>,
     output: &mut dyn Write,
     confirm: impl FnOnce() -> Result<(), E>,
 ) -> Result<Outcome, E> {
-    let (SnapshotOptions { app: id, file, timeout, .. }, work) = (options, work_directory(session.cluster));
+    let (FileOptions { app: id, file, timeout, .. }, work) = (options, work_directory(session.cluster));
     let describe = |session: &mut Session<'_>, pause: &Pause| {
         let sizes = pause.holder.directories(work).map(|volume| kibibytes(session, volume, &volume.size()));
         let size = sizes.sum::<Result<u64, _>>()?;
@@ -68,11 +68,11 @@ pub fn save<E: From<CommandError>>(
 /// the hosts' locks.
 pub fn load<E: From<CommandError>>(
     session: &mut Session<'_>,
-    options: SnapshotOptions<'_>,
+    options: FileOptions<'_>,
     (index, input): (&Index, &mut dyn Read),
     confirm: impl FnOnce() -> Result<(), E>,
 ) -> Result<Outcome, E> {
-    let SnapshotOptions { app: id, file, timeout, run: name, .. } = options;
+    let FileOptions { app: id, file, timeout, run: name, .. } = options;
     let work = work_directory(session.cluster);
     let bytes: u64 = index.volumes.iter().map(|archive| archive.bytes).sum();
     let describe = |session: &mut Session<'_>, pause: &Pause| {
@@ -112,7 +112,7 @@ pub fn load<E: From<CommandError>>(
 /// Plans a command, shows its steps, and executes it.
 fn run<E: From<CommandError>>(
     session: &mut Session<'_>,
-    SnapshotOptions { app: id, task, dry_run, timeout, .. }: SnapshotOptions<'_>,
+    FileOptions { app: id, task, dry_run, timeout, .. }: FileOptions<'_>,
     verb: &str,
     describe: impl FnOnce(&mut Session<'_>, &Pause) -> Result<Vec<String>, Explanation>,
     confirm: impl FnOnce() -> Result<(), E>,
