@@ -68,8 +68,7 @@ fn its_data_is_saved_and_restored(lab: &mut Lab, roles: &str) {
     lab.on("agent-1", "mkdir /var/lib/moved && echo newer >/var/lib/moved/.hidden");
     let unasked = lab.run("restore", &[file.as_str(), "--roles", roles]).exit(2);
     assert!(unasked.planned("agent-1").contains(&"load-data".to_owned()) && unasked.started().is_empty());
-    // Python has packed the data, since the host had no tar.
-    lab.on("agent-1", "! command -v tar && dnf -qy install tar && command -v gzip");
+    lab.on("agent-1", "! command -v tar");
     lab.run("restore", &[file.as_str(), "--roles", roles, "--yes"]).exit(0);
     assert_eq!(lab.on("agent-1", &format!("cd /var/lib/moved && {LIST}")), saved);
     let state = "cd /var/lib/calico-mesos-install && cat backup/before-restore-*/var/lib/moved/.hidden && ls transfer";

@@ -15,7 +15,6 @@ shift 4
 folders=("$@")
 set -o pipefail
 shopt -s dotglob nullglob
-unset TAR_OPTIONS GZIP
 
 fail() {
     echo "$*" >&2
@@ -49,40 +48,57 @@ holds_data() {
 }
 
 # SELinux labels are not copied, so files inherit those of their new directory.
-copy() { cp -RP --preserve=mode,ownership,timestamps -- "$@"; }
+copy() { cp -RP --reflink=auto --preserve=mode,ownership,timestamps -- "$@"; }
 
-has_tar() { hash tar gzip 2>/dev/null; }
-
-# Minimal installations have no tar, but do have the package manager's Python, which is version 2 for yum.
+# Minimal installations have no tar, but do have the package manager's Python, which is version 2 for yum. Its zlib and
+# OpenSSL are also several times as fast as gzip and sha256sum.
 package_managers_python() {
     local python
     for python in /usr/libexec/platform-python /usr/bin/python3 /usr/bin/python2; do
         [ ! -x $python ] || { (cd / && nice $python -E -s -c "$@"); return; }
     done
-    fail 'backups need tar and gzip, or Python: install them on the host'
+    fail 'backups need Python: install python3 on the host'
 }
 
 # compress DIR ARCHIVE: stores hard links as separate files, since the tool rejects hard links in a backup.
+# Each MiB is a gzip member of its own, which is stored as it is if a sample does not shrink: trying takes 30 times as long.
 compress() {
-    if has_tar; then
-        tar -c -f - --format=gnu --hard-dereference -C "$1" . | nice gzip -1 >"$2"
-    else
-        package_managers_python 'import sys, tarfile
-with tarfile.open(sys.argv[2], "w:gz", format=tarfile.GNU_FORMAT, compresslevel=1) as archive:
-    archive.add(sys.argv[1], ".", filter=lambda entry: archive.inodes.clear() or entry)' "$@"
-    fi
+    package_managers_python 'import io, sys, tarfile, zlib
+class Members(io.BytesIO):
+    position = 0
+    def tell(self):
+        return self.position
+    def write(self, data):
+        self.position += len(data)
+        io.BytesIO.write(self, data)
+        if io.BytesIO.tell(self) >= 1 << 20:
+            self.end_member()
+    def end_member(self):
+        data = self.getvalue()
+        sample = data[:2048] + data[-2048:]
+        member = zlib.compressobj(int(len(zlib.compress(sample, 1)) < 0.95 * len(sample)), zlib.DEFLATED, 31)
+        file.writelines([member.compress(data), member.flush()])
+        self.seek(0)
+        self.truncate()
+with open(sys.argv[2], "wb") as file:
+    members = Members()
+    with tarfile.open(fileobj=members, mode="w", format=tarfile.GNU_FORMAT) as archive:
+        archive.add(sys.argv[1], ".", filter=lambda entry: archive.inodes.clear() or entry)
+    members.end_member()' "$@"
 }
 
-# extract ARCHIVE DIR: preserves owners and modes.
+# extract ARCHIVE DIGEST DIR: preserves owners and modes. The digest is that of the archive whose paths the tool has checked.
 extract() {
-    if has_tar; then
-        tar -x -z -f "$1" -C "$2"
-    else
-        package_managers_python 'import sys, tarfile
+    package_managers_python 'import hashlib, sys, tarfile
+digest = hashlib.sha256()
+with open(sys.argv[1], "rb") as file:
+    for data in iter(lambda: file.read(1 << 20), b""):
+        digest.update(data)
+if digest.hexdigest() != sys.argv[2]:
+    sys.exit("the data was corrupted in transfer, or the backup changed during the run")
 with tarfile.open(sys.argv[1], "r:gz", errorlevel=2) as archive:
     archive.extraction_filter = lambda entry, folder: entry
-    archive.extractall(sys.argv[2])' "$@"
-    fi
+    archive.extractall(sys.argv[3])' "$@"
 }
 
 add_size() {
@@ -124,11 +140,10 @@ save() {
 
 remove() { rm -rf -- "$work"; }
 
-# unpack DIGEST: extracts the archive, if it is the one whose paths the tool has checked.
+# unpack DIGEST
 unpack() {
-    [ "$(sha256sum <"$work/part.tar.gz")" = "$1  -" ] || fail 'the data was corrupted in transfer, or the backup changed during the run'
     rm -rf -- "$work/data" && mkdir -- "$work/data" || exit
-    extract "$work/part.tar.gz" "$work/data" && rm -- "$work/part.tar.gz"
+    extract "$work/part.tar.gz" "$1" "$work/data" && rm -- "$work/part.tar.gz"
 }
 
 move_entries() {
