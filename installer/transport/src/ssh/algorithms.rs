@@ -8,18 +8,12 @@ use super::pattern::PatternList;
 use crate::TransportError;
 use model::diagnostic::Explanation;
 
-/// libssh2 would prefer its own portable ChaCha20, while OpenSSL's AES uses the processor's instructions.
-const FAST_CIPHERS: &str = "^aes*-gcm@openssh.com,aes*-ctr";
-
 /// Restricts a session to the algorithms that `ssh_config` allows for `endpoint`.
 ///
 /// # Errors
 /// libssh2 supports none of the allowed algorithms.
 pub(super) fn prefer(session: &ssh2::Session, endpoint: &Endpoint) -> Result<(), TransportError> {
-    let default = (&Algorithms::Ciphers, FAST_CIPHERS);
-    for (kind, list) in
-        [default].into_iter().chain(endpoint.algorithms.iter().map(|(kind, list)| (kind, list.as_str())))
-    {
+    for (kind, list) in &endpoint.algorithms {
         let (name, types) = match kind {
             Algorithms::Ciphers => ("Ciphers", &[MethodType::CryptCs, MethodType::CryptSc][..]),
             Algorithms::Macs => ("MACs", &[MethodType::MacCs, MethodType::MacSc][..]),

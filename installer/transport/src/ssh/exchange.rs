@@ -238,9 +238,8 @@ impl<'a> Input<'a> {
     /// Reads the next chunk if the buffer is empty and the source is not exhausted.
     fn fill(&mut self) -> io::Result<()> {
         if self.state == InputState::Reading && self.sent == self.buffer.len() {
-            self.buffer.resize(CHUNK, 0);
-            let count = self.source.read(&mut self.buffer)?;
-            self.buffer.truncate(count);
+            self.buffer.clear();
+            let count = self.source.take(CHUNK as u64).read_to_end(&mut self.buffer)?;
             self.sent = 0;
             if count == 0 {
                 self.state = if self.stays_open { InputState::Done } else { InputState::Ending };
