@@ -58,7 +58,7 @@ impl Run<'_> {
                     && !stored.policy.profiles.contains_key(*group)
             }));
             let seen = format!(
-                "these networks are missing on all agents, so their tasks cannot start: {}",
+                "no task can start on {}: these networks are missing on all agents",
                 few(lost.iter().map(|it| it.name()))
             );
             let help = "Run `apply`. On any agent, `docker network prune` and `docker system prune` delete the cluster's idle networks.";

@@ -16,7 +16,12 @@ pub(super) fn unknown(input: &Input<'_>) -> Vec<Problem> {
             facts.running.services.contains_key(program)
                 || !program.unit().parse().is_ok_and(|it| facts.is_running(&it))
         };
-        Vec::from_iter(Program::ALL.into_iter().filter(|program| host.has(program.role())).filter(is_found))
+        // Even an agent that stays the site's is drained and restarted through its unit.
+        let is_used = |program: &Program| match program {
+            Program::MesosAgent => host.runs(program.role()),
+            _ => host.has(program.role()),
+        };
+        Vec::from_iter(Program::ALL.into_iter().filter(is_used).filter(is_found))
     };
     let hosts = Vec::from_iter(input.hosts.iter().map(|subject| {
         layout::Candidate {

@@ -15,7 +15,7 @@ pub(super) fn check_layout(site: &Site, calico_only: bool) -> Result<(), Explana
         // Even a master or Marathon that stays the site's is read through its unit.
         let is_needed = |program: &Program| match program {
             Program::MesosMaster | Program::Marathon => !calico_only || !host.runs(*program),
-            Program::MesosAgent => !calico_only,
+            Program::MesosAgent => true,
             Program::Docker => host.runs(Program::MesosAgent),
             _ => false,
         };

@@ -370,6 +370,20 @@ fn an_unknown_layout_is_the_only_finding() {
 }
 
 #[test]
+fn an_agent_that_stays_the_sites_needs_the_known_layout_too() {
+    let hosts = "cluster = { name = 'prod', release = '0.28', containerizers = ['docker'] }
+        access.firewall = 'host'
+        tls.mode = 'off'
+        hosts = [
+            { name = 'master-1', address = '10.0.0.1', roles = ['etcd', 'site-mesos-master', 'site-marathon'] },
+            { name = 'agent-{1..2}', address = '10.0.0.{2..3}', roles = ['site-mesos-agent'] },
+        ]";
+    let recorded = [("mesos-slave.service", "mesos-agent.service")];
+    let found = planned_on(&recorded, &[(&INVENTORY, hosts)], |_| {}, |it| problems(it, "layout"));
+    assert!(found.contains("instead of mesos-slave.service on agent-1, agent-2"), "{found}");
+}
+
+#[test]
 fn the_tasks_of_a_stopped_agent_are_listed_and_protected() {
     let stop = |facts: &mut Facts| {
         facts.units.remove("mesos-slave.service");

@@ -57,6 +57,8 @@ fn unknown_layouts_are_refused_with_all_reasons_or_stay_external() {
     let reasons = "marathon does not run from a known package, as that package's user on master-1; \
          mesos-agent runs in mesos-agent.service instead of mesos-slave.service on agent-1, agent-2";
     assert!(error.message.ends_with(reasons), "{error}");
+    let error = import(&unknown, &Options { calico_only: true, ..Options::default() }, &Data::built_in());
+    assert!(error.unwrap_err().message.contains("cluster: mesos-agent runs in mesos-agent.service"));
 
     let tarballs =
         site(&[("/opt/mesosphere/zookeeper", "/opt/zookeeper-3.4.6"), ("/usr/bin/etcd", "/opt/etcd")]);
