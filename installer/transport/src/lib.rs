@@ -40,7 +40,7 @@ pub trait Session: Send {
     fn run(&mut self, command: &Command) -> Result<Output, TransportError>;
 
     /// Like [`Session::run`], for data of any size: the command reads `input`, and its standard output goes to
-    /// `output`. Only inactivity is limited. By default the data passes through memory, which suits stubs.
+    /// `output`. Its time is unlimited unless it has a limit. By default the data passes through memory, which suits stubs.
     ///
     /// # Errors
     /// The transport, `input` or `output` failed.

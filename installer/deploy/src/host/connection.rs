@@ -6,6 +6,7 @@
 
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
 use std::io::{Read, Write};
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use super::{Attempts, HostError, Reconnect, store};
@@ -50,7 +51,7 @@ const LENGTH_SCRIPT: &str = r#"exec 7>>"$1" && flock -w 60 7 && wc -c <"$1""#;
 /// The maximum number of consecutive reconnects to a host while the interrupted operation makes no progress.
 const RETRIES: u32 = 5;
 
-/// An upload is no longer retried once the file on the host has not grown for this long.
+/// A transfer is no longer retried once its file has not grown for this long.
 const STALL_TIMEOUT: Duration = Duration::from_secs(2 * 60);
 
 /// After a reconnect, the tool waits for the command that is still running on the host. If that wait lasts at least
@@ -127,27 +128,18 @@ impl<'a> Connection<'a> {
 
     /// Runs a command that changes nothing.
     pub(super) fn run(&mut self, command: &Command) -> Result<Output, TransportError> {
-        self.repeat(Interrupted::Question, |session, _| session.run(command))
+        self.repeat(Interrupted::Question, command)
     }
 
-    /// Runs a command that transfers one chunk of a file, and retries it if the connection is lost. The closure
-    /// `command` builds the command for each attempt, and receives the number of connections lost so far.
-    pub(super) fn transfer(
-        &mut self,
-        mut command: impl FnMut(u32) -> Command,
-    ) -> Result<Output, TransportError> {
-        self.repeat(Interrupted::Transfer, |session, losses| session.run(&command(losses)))
+    /// Like [`Connection::run`], for a command that is part of a transfer.
+    pub(super) fn run_in_transfer(&mut self, command: &Command) -> Result<Output, TransportError> {
+        self.repeat(Interrupted::Transfer, command)
     }
 
-    /// Retries `attempt` on a new connection whenever one is lost. `attempt` receives the number of connections lost so
-    /// far.
-    fn repeat(
-        &mut self,
-        interrupted: Interrupted<'_>,
-        mut attempt: impl FnMut(&mut dyn Session, u32) -> Result<Output, TransportError>,
-    ) -> Result<Output, TransportError> {
-        for losses in 0..RETRIES {
-            let error = match attempt(self.session()?, losses) {
+    /// Runs `command` again on a new connection whenever one is lost.
+    fn repeat(&mut self, interrupted: Interrupted<'_>, command: &Command) -> Result<Output, TransportError> {
+        for _ in 0..RETRIES {
+            let error = match self.session()?.run(command) {
                 Err(error) if error.is_lost() => error,
                 result => return result,
             };
@@ -157,7 +149,7 @@ impl<'a> Connection<'a> {
                 return Ok(output);
             }
         }
-        attempt(self.session()?, RETRIES)
+        self.session()?.run(command)
     }
 
     /// Runs a command that must not be repeated if the connection is lost.
@@ -173,14 +165,16 @@ impl<'a> Connection<'a> {
         output: &mut dyn Write,
     ) -> Result<Output, TransportError> {
         let result = self.session()?.stream(command, input, output);
-        // The session is unusable now, but the caller may have changes to undo.
-        if result.is_err()
-            && self.session.take().is_some()
+        result.inspect_err(|_| self.renew())
+    }
+
+    /// Replaces the session, which an aborted stream leaves unusable. The caller may still have changes to undo.
+    pub(super) fn renew(&mut self) {
+        if self.session.take().is_some()
             && let Ok(session) = (self.again)(Attempts::Several)
         {
             let _ = self.resume(session);
         }
-        result
     }
 
     /// Switches to `session`, a new session on the host after its reboot. Takes the host's lock again if the run held
@@ -226,32 +220,50 @@ impl<'a> Connection<'a> {
         let now = Instant::now();
         let until =
             now.checked_add(command.time_limit().unwrap_or(LONGEST_WAIT)).unwrap_or(now + LONGEST_WAIT);
-        self.repeat(Interrupted::Work { rejoin: &rejoin, until }, |session, _| session.run(&work))
+        self.repeat(Interrupted::Work { rejoin: &rejoin, until }, &work)
     }
 
-    /// Uploads a file of `size` bytes. After a lost connection the upload resumes, as long as the remote file keeps
-    /// growing.
+    /// Uploads a file of `size` bytes.
     pub(super) fn upload(
         &mut self,
         upload: &Upload<'_>,
         size: u64,
         progress: &mut dyn FnMut(u64),
     ) -> Result<(), TransportError> {
-        let ask_length = Command::script(LENGTH_SCRIPT, [upload.target.as_str()]);
-        let mut offset = upload.offset;
+        self.transfer(
+            upload.offset..size,
+            |session, offset| session.upload(&Upload { offset, ..*upload }, progress),
+            |connection| connection.length(upload.target.as_str(), size),
+        )
+    }
+
+    /// The length of a partly uploaded file of `size` bytes; 0 if the upload must start over.
+    pub(super) fn length(&mut self, path: &str, size: u64) -> Result<u64, TransportError> {
+        let length = self.run_in_transfer(&Command::script(LENGTH_SCRIPT, [path]))?;
+        let length = String::from_utf8_lossy(&length.stdout).trim().parse().ok();
+        Ok(length.filter(|length| *length <= size).unwrap_or(0))
+    }
+
+    /// Transfers the `bytes` of a file with `attempt`, which is given the offset to begin at. After a lost connection it
+    /// resumes at `position`, as long as that keeps growing.
+    pub(super) fn transfer<T>(
+        &mut self,
+        bytes: Range<u64>,
+        mut attempt: impl FnMut(&mut dyn Session, u64) -> Result<T, TransportError>,
+        mut position: impl FnMut(&mut Self) -> Result<u64, TransportError>,
+    ) -> Result<T, TransportError> {
+        let Range { start: mut offset, end: size } = bytes;
         let mut farthest = offset;
         let mut advanced = Instant::now();
         let mut retries = 0;
         loop {
-            let error = match self.session()?.upload(&Upload { offset, ..*upload }, progress) {
+            let error = match attempt(self.session()?, offset) {
                 Err(error) if error.is_lost() => error,
                 result => return result,
             };
             let cause = error.explanation();
             self.reconnect(error, Interrupted::Transfer)?;
-            let length = self.transfer(|_| ask_length.clone())?;
-            let length = String::from_utf8_lossy(&length.stdout).trim().parse().ok();
-            offset = length.filter(|length| *length <= size).unwrap_or(0);
+            offset = position(self)?;
             if offset > farthest {
                 farthest = offset;
                 advanced = Instant::now();
@@ -263,7 +275,7 @@ impl<'a> Connection<'a> {
             // before, while it was idle.
             if retries > RETRIES || (retries > 1 && advanced.elapsed() > STALL_TIMEOUT) {
                 return Err(TransportError::broken(cause.prefixed(format!(
-                    "the upload stalled at {farthest} of {size} bytes on {retries} consecutive \
+                    "the transfer stalled at {farthest} of {size} bytes on {retries} consecutive \
                      connections: "
                 ))));
             }

@@ -338,7 +338,7 @@ impl Host for RemoteHost<'_> {
                     downloaded.and(self.invoke(&remove))
                 }
                 Remote::Send { content, path, then } => {
-                    self.stream(&path).send(content.clone(), progress).and_then(|()| self.invoke(&then))
+                    self.stream(&path).send(content, progress).and_then(|()| self.invoke(&then))
                 }
                 Remote::AwaitHealthy(unit) => {
                     let cancel = self.cancel.clone();
@@ -434,7 +434,7 @@ impl Host for RemoteHost<'_> {
     }
 
     fn execute(&mut self, what: &str, command: &Command) -> Result<Vec<u8>, HostError> {
-        let output = self.connection.transfer(|_| command.clone())?;
+        let output = self.connection.run_in_transfer(command)?;
         match output.success() {
             true => Ok(output.stdout),
             // Keep standard output, which contains the requested data, out of the error message.

@@ -1,45 +1,43 @@
 //! Transfers the parts of a backup between a host and the operator's machine.
 //!
-//! Each chunk is a separate command that can be retried. This keeps memory use low, makes Ctrl-C responsive, and limits
-//! the cost of a lost connection to one chunk. On an unreliable link, the chunk size shrinks until a chunk gets through
-//! before the next disconnect.
+//! After a lost connection, a transfer resumes where it stopped. The data is never held in memory.
 
-use std::io::Read as _;
+use std::cell::Cell;
+use std::io::{self, Read, Write};
+use std::time::Duration;
 
 use planner::archive::{Section, Sink};
 use planner::plan::Invocation;
-use transport::Command;
+use transport::{Command, Output, TransportError};
 
 use super::connection::Connection;
 use super::{Cancel, HostError, Progress};
 use model::diagnostic::Explanation;
 
-/// The initial and minimum chunk size in bytes. All sizes are powers of two, so an offset stays aligned when the chunk
-/// size shrinks.
-const CHUNK: (u64, u64) = (4 << 20, 16 << 10);
+/// Prints the file `$1` from the offset `$2`.
+const READ: &str = r#"exec dd if="$1" bs=256K skip="$2" iflag=skip_bytes status=none"#;
 
-/// Prints chunk number `$3` of the file `$1`, with a chunk size of `$2` bytes.
-const READ: &str = r#"exec dd if="$1" bs="$2" skip="$3" count=1 iflag=fullblock status=none"#;
+/// Creates the empty file `$1`.
+const CREATE: &str = r#"umask 077 && mkdir -p -- "${1%/*}" && rm -f -- "$1" && : >"$1""#;
 
-/// Writes standard input as chunk number `$3` of the file `$1`. Chunk 0 starts a new file.
-const WRITE: &str = r#"umask 077
-[ "$3" != 0 ] || { mkdir -p -- "${1%/*}" && rm -f -- "$1"; } || exit
-exec dd of="$1" bs="$2" seek="$3" conv=notrunc status=none"#;
+/// Writes standard input to the file `$1` at the offset `$2`. A writer from a lost connection can only repeat these bytes.
+const WRITE: &str = r#"exec dd of="$1" bs=256K seek="$2" oflag=seek_bytes conv=notrunc,nocreat status=none"#;
 
-/// The transfer of one file to or from a host, in chunks.
+/// Progress is reported once for so many bytes.
+const REPORTED: u64 = 4 << 20;
+
+/// The transfer of one file to or from a host.
 pub(super) struct Stream<'s, 'c> {
     connection: &'s mut Connection<'c>,
     cancel: &'s Cancel,
     /// The path of the file on the host.
     path: &'s str,
-    /// The current chunk size in bytes. It shrinks after repeated connection losses.
-    chunk: u64,
 }
 
 impl<'s, 'c> Stream<'s, 'c> {
     /// Prepares a transfer to or from the file `path` on the host.
     pub(super) fn new(connection: &'s mut Connection<'c>, cancel: &'s Cancel, path: &'s str) -> Self {
-        Self { connection, cancel, path, chunk: CHUNK.0 }
+        Self { connection, cancel, path }
     }
 
     /// Runs the command `make`, which creates the file on the host and prints its size. Then downloads the file and
@@ -57,111 +55,169 @@ impl<'s, 'c> Stream<'s, 'c> {
         self.read(size, sink, progress)
     }
 
-    /// Downloads the file of `size` bytes from the host in chunks, and appends it to `sink`.
+    /// Downloads the file of `size` bytes from the host, and appends it to `sink`.
     fn read(
         &mut self,
         size: u64,
         sink: &Sink,
         progress: &mut dyn FnMut(Progress<'_>),
     ) -> Result<(), HostError> {
-        let mut position = 0;
-        while position < size {
-            let bytes = self.chunk(READ, position, &[])?;
-            if bytes.len() as u64 != self.chunk.min(size - position) {
-                let path = self.path;
-                return Err(HostError::Stopped(Explanation::new(
-                    format!("{path} changed while it was being read"),
-                    "Run the command again.",
-                )));
-            }
-            sink.append(&bytes).map_err(|source| local("writing", source))?;
-            position += bytes.len() as u64;
-            progress(Progress::Copied(position, size));
-        }
-        Ok(())
+        let (path, position) = (self.path, Cell::new(0));
+        let mut local =
+            Local { file: sink, position: &position, size, cancel: self.cancel, progress, error: None };
+        let result = self.connection.transfer(
+            0..size,
+            |session, offset| session.stream(&at(READ, path, offset, size), &mut io::empty(), &mut local),
+            |_| Ok(position.get()),
+        );
+        self.finish(result, local.error)?;
+        if position.get() == size { Ok(()) } else { Err(changed()) }
     }
 
     /// Writes `content` to the file on the host.
     pub(super) fn send(
         &mut self,
-        mut content: Section,
+        content: &Section,
         progress: &mut dyn FnMut(Progress<'_>),
     ) -> Result<(), HostError> {
-        let size = content.size();
-        let mut position = 0;
-        let mut unsent = Vec::new();
-        while position < size {
-            let room = self.chunk.saturating_sub(unsent.len() as u64);
-            content
-                .by_ref()
-                .take(room)
-                .read_to_end(&mut unsent)
-                .map_err(|source| local("reading", source))?;
-            self.chunk(WRITE, position, &unsent)?;
-            let sent = self.chunk.min(size - position);
-            unsent.drain(..sent as usize);
-            position += sent;
-            progress(Progress::Copied(position, size));
-        }
-        Ok(())
+        let (path, size, position) = (self.path, content.size(), &Cell::new(0));
+        let created = self.connection.run_in_transfer(&Command::script(CREATE, [path]));
+        self.finish(created, None)?;
+        let mut local =
+            Local { file: content.clone(), position, size, cancel: self.cancel, progress, error: None };
+        let result = self.connection.transfer(
+            0..size,
+            |session, offset| {
+                position.set(offset);
+                local.file = content.after(offset);
+                session.stream(&at(WRITE, path, offset, size), &mut local, &mut io::sink())
+            },
+            |connection| connection.length(path, size),
+        );
+        self.finish(result, local.error)
     }
 
-    /// Transfers the chunk at the byte offset `position` by running `script`, which is `READ` or `WRITE`. At most one
-    /// chunk of `input` is passed to the script. Returns the script's output.
-    fn chunk(&mut self, script: &str, position: u64, input: &[u8]) -> Result<Vec<u8>, HostError> {
-        if self.cancel.is_cancelled() {
-            return Err(HostError::Interrupted);
+    /// Judges the `result` of a command, which this machine may have aborted because of `error`.
+    fn finish(
+        &mut self,
+        result: Result<Output, TransportError>,
+        error: Option<HostError>,
+    ) -> Result<(), HostError> {
+        if let Some(error) = error {
+            self.connection.renew();
+            return Err(error);
         }
-        let output = self.connection.transfer(|losses| {
-            // After a second lost connection, reduce the chunk size: even a new connection did not last long enough for
-            // this chunk.
-            if losses > 1 {
-                self.chunk = CHUNK.1.max(self.chunk / 4);
-            }
-            let number = position / self.chunk;
-            let input = &input[..input.len().min(self.chunk as usize)];
-            Command::script(script, [self.path, &self.chunk.to_string(), &number.to_string()])
-                .stdin(input)
-                .long_answer()
-        })?;
-        if !output.success() {
-            // Keep standard output, which contains backup data, out of the error message.
-            let output = transport::Output { stdout: Vec::new(), ..output };
-            return Err(HostError::command(format!("transfer {}", self.path), &output));
+        let output = result?;
+        if output.success() {
+            Ok(())
+        } else {
+            Err(HostError::command(format!("transfer {}", self.path), &output))
         }
-        Ok(output.stdout)
     }
 }
 
-fn local(doing: &str, source: std::io::Error) -> HostError {
-    HostError::Local { what: format!("{doing} the backup on this machine failed"), source }
+/// Like an upload, the command has half an hour plus its time at 8 KiB/s. A host can claim any size, so a day is the most.
+fn at(script: &str, path: &str, offset: u64, size: u64) -> Command {
+    let limit = Duration::from_mins(30) + Duration::from_secs((size - offset) >> 13);
+    Command::script(script, [path, &offset.to_string()]).limit(limit.min(Duration::from_hours(24)))
+}
+
+fn changed() -> HostError {
+    HostError::Stopped(Explanation::new(
+        "the archive changed while it was being read",
+        "Run the command again.",
+    ))
+}
+
+/// This machine's end of a transfer.
+struct Local<'l, T> {
+    file: T,
+    position: &'l Cell<u64>,
+    size: u64,
+    cancel: &'l Cancel,
+    progress: &'l mut dyn FnMut(Progress<'_>),
+    /// Why the transfer was aborted.
+    error: Option<HostError>,
+}
+
+impl<T> Local<'_, T> {
+    /// Accounts for an attempt to read or write the file.
+    fn advance(&mut self, doing: &str, count: io::Result<usize>) -> io::Result<usize> {
+        let before = self.position.get();
+        self.error = Some(match count {
+            Err(source) => {
+                HostError::Local { what: format!("{doing} the backup on this machine failed"), source }
+            }
+            Ok(_) if self.cancel.is_cancelled() => HostError::Interrupted,
+            Ok(count) if before + count as u64 > self.size => changed(),
+            Ok(count) => {
+                let position = before + count as u64;
+                self.position.set(position);
+                if position / REPORTED > before / REPORTED || (count > 0 && position == self.size) {
+                    (self.progress)(Progress::Copied(position, self.size));
+                }
+                return Ok(count);
+            }
+        });
+        Err(io::Error::other("the transfer was aborted"))
+    }
+}
+
+impl Read for Local<'_, Section> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.file.read(buffer);
+        self.advance("reading", count)
+    }
+}
+
+impl Write for Local<'_, &Sink> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.advance("writing", self.file.append(bytes).map(|()| bytes.len()))
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::io::Write as _;
     use std::process::Stdio;
 
     use planner::archive::Writer;
-    use transport::{Held, Output, Session, TransportError, Upload};
+    use transport::{Held, Session, Upload};
 
     use super::*;
 
     /// A session that runs commands locally and loses its connection after the given number of bytes.
-    struct FlakySession(usize);
+    struct FlakySession(u64);
 
     impl Session for FlakySession {
         fn run(&mut self, command: &Command) -> Result<Output, TransportError> {
+            let mut stdout = Vec::new();
+            let finished = self.stream(command, &mut command.input(), &mut stdout)?;
+            Ok(Output { stdout, ..finished })
+        }
+
+        fn stream(
+            &mut self,
+            command: &Command,
+            input: &mut dyn Read,
+            output: &mut dyn Write,
+        ) -> Result<Output, TransportError> {
+            let aborted = |_| TransportError::broken("aborted");
             let (program, arguments) = command.words().split_first().unwrap();
             let mut shell = std::process::Command::new(program);
             let mut child =
                 shell.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
-            let input = command.input();
-            child.stdin.take().unwrap().write_all(&input[..input.len().min(self.0)]).unwrap();
+            let sent = io::copy(&mut input.take(self.0), &mut child.stdin.take().unwrap());
             let ended = child.wait_with_output().unwrap();
-            let left = self.0.checked_sub(input.len() + ended.stdout.len());
-            self.0 = left.ok_or_else(|| TransportError::lost("the connection was lost"))?;
-            Ok(Output { status: ended.status.code().unwrap(), stdout: ended.stdout, stderr: Vec::new() })
+            self.0 -= sent.map_err(aborted)?;
+            self.0 -= io::copy(&mut ended.stdout.as_slice().take(self.0), output).map_err(aborted)?;
+            if self.0 == 0 {
+                return Err(TransportError::lost("the connection was lost"));
+            }
+            Ok(Output { status: ended.status.code().unwrap(), stdout: Vec::new(), stderr: Vec::new() })
         }
 
         fn upload(&mut self, _: &Upload<'_>, _: &mut dyn FnMut(u64)) -> Result<(), TransportError> {
@@ -173,12 +229,12 @@ mod tests {
         }
     }
 
-    fn line(bytes: usize) -> Connection<'static> {
+    fn line(bytes: u64) -> Connection<'static> {
         Connection::new(Box::new(FlakySession(bytes)), Box::new(move |_| Ok(Box::new(FlakySession(bytes)))))
     }
 
     #[test]
-    fn a_file_passes_a_line_that_breaks_within_every_large_chunk() {
+    fn a_file_passes_a_line_that_keeps_breaking() {
         let directory = tempfile::tempdir().unwrap();
         let path = |name: &str| format!("{}/{name}", directory.path().display());
         let numbers: String = (0..300_000).map(|number| format!("{number}\n")).collect();
@@ -187,15 +243,20 @@ mod tests {
 
         let writer = Writer::for_stream(jiff::Timestamp::UNIX_EPOCH).unwrap();
         let size = numbers.len() as u64;
-        Stream::new(&mut line(700_000), &cancel, &path("original"))
-            .read(size, writer.sink(), &mut |_| ())
-            .unwrap();
+        let read = |size, sink| {
+            Stream::new(&mut line(200_001), &cancel, &path("original")).read(size, sink, &mut |_| ())
+        };
+        read(size, writer.sink()).unwrap();
         let content = writer.open_entry().unwrap();
-        Stream::new(&mut line(700_000), &cancel, &path("copy")).send(content.clone(), &mut |_| ()).unwrap();
+        let send = || Stream::new(&mut line(200_001), &cancel, &path("copy")).send(&content, &mut |_| ());
+        fs_err::write(path("copy"), "left by an earlier run").unwrap();
+        send().unwrap();
         assert!(fs_err::read_to_string(path("copy")).unwrap() == numbers);
 
-        let error =
-            Stream::new(&mut line(1000), &cancel, &path("copy")).send(content, &mut |_| ()).unwrap_err();
-        assert_eq!(error.to_string(), "the connection was lost");
+        for other in [size - 1, size + 1] {
+            assert!(read(other, writer.sink()).unwrap_err().to_string().contains("changed while"));
+        }
+        cancel.cancel();
+        assert!(matches!(send(), Err(HostError::Interrupted)));
     }
 }

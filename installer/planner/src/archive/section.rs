@@ -28,6 +28,12 @@ impl Section {
         self.end - self.start
     }
 
+    /// The range without its first `count` bytes.
+    #[must_use]
+    pub fn after(&self, count: u64) -> Self {
+        Self { start: self.start + count.min(self.size()), ..self.clone() }
+    }
+
     /// Removes the first `size` bytes from this range, and returns them as a new range.
     pub(super) fn split(&mut self, size: u64) -> io::Result<Self> {
         if size > self.size() {

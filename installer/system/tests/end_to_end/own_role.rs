@@ -57,7 +57,7 @@ fn a_role_from_outside_works_like_a_built_in_one() {
 /// The data comes back with its owners and modes, also to another folder, whose content is kept.
 fn its_data_is_saved_and_restored(lab: &mut Lab, roles: &str) {
     const LIST: &str = "find . -printf '%p %y %m %u %l\\n' | sort && cksum 'a folder/large' .hidden";
-    // The large file takes several chunks.
+    // The large file takes several gzip members.
     let fill = "mkdir -p '/var/lib/echoes/a folder' && cd /var/lib/echoes && head -c 9M /dev/urandom >'a folder/large' && \
                 echo said >.hidden && ln .hidden twin && ln -s 'a folder' link && chmod 750 . .hidden && chown -R nobody .";
     let saved = lab.on("agent-1", &format!("{fill} && {LIST}"));

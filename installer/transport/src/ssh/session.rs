@@ -223,7 +223,8 @@ impl Session for SshSession {
         output: &mut dyn Write,
     ) -> Result<Output, TransportError> {
         let Limits { silence, answer, .. } = self.limits;
-        let timeout = Timeouts { limit: &|| Duration::MAX, silence, answer };
+        let limit = command.time_limit().unwrap_or(Duration::MAX);
+        let timeout = Timeouts { limit: &|| limit, silence, answer };
         let output = (&mut Vec::new(), Some(output));
         let Finished { status, stderr, .. } =
             self.exchange(&quoted(command), command, input, output, timeout, TransportError::broken)?;

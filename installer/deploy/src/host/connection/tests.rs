@@ -143,7 +143,7 @@ fn an_upload_that_stands_still_or_goes_in_circles_fails() {
     for lengths in [[7; 7], [7, 1, 2, 3, 7, 1000, 5]] {
         let error = upload(&lengths).0.unwrap_err();
         assert!(
-            error.starts_with("the upload stalled at 7 of 100 bytes on 6 consecutive connections"),
+            error.starts_with("the transfer stalled at 7 of 100 bytes on 6 consecutive connections"),
             "{error}"
         );
     }
