@@ -219,14 +219,18 @@ class Connections(threading.Thread):
 
 
 def set_result(results, heading, result):
-    """Replaces the table below a heading of a Markdown file with a result, this program's command and this machine."""
+    """Replaces the table below a heading of a Markdown file with one that has a row for each entry of `result`."""
+    set_table(results, heading, "| | result |\n|---|---|\n" + "".join(f"| {key} | {value} |\n" for key, value in result.items()))
+
+
+def set_table(results: pathlib.Path, heading: str, table: str) -> None:
+    """Replaces the table below a heading of a Markdown file, and the line with this program's command and this machine."""
     before, mark, rest = results.read_text().partition(f"## {heading}\n")
     section, following, others = rest.partition("\n## ")
-    text = "".join(line for line in section.splitlines(keepends=True) if not line.startswith("|")).rstrip()
+    text = "".join(line for line in section.splitlines(keepends=True) if not line.startswith(("|", "Measured by "))).rstrip()
     command = shlex.join([f"bench/{pathlib.Path(sys.argv[0]).name}", *sys.argv[1:]])
-    rows = "".join(f"| {key} | {value} |\n" for key, value in (result | {"command": f"`{command}`", "machine": machine()}).items())
     mark = mark or f"\n## {heading}\n"
-    results.write_text(f"{before}{mark}{text}\n\n| | result |\n|---|---|\n{rows}{following}{others}")
+    results.write_text(f"{before}{mark}{text}\n\n{table}\nMeasured by `{command}` on {machine()}.\n{following}{others}")
 
 
 def machine():

@@ -155,10 +155,16 @@ class Cluster(TunedLab):
         tasks = (task for framework in state.get("frameworks", []) for task in framework["tasks"])
         return [names[task["slave_id"]] for task in tasks if task["name"] == app]
 
-    def await_masters(self) -> None:
-        """Waits until Marathon has registered with a leading master, and all services are healthy."""
+    def task_starts(self) -> set[tuple[str, str | None]]:
+        """A task with a volume keeps its ID at a restart, so each ID comes with the time at which Marathon launched the task."""
+        said = self.must("apps list")
+        events = (json.loads(line) for line in said.splitlines() if line.startswith("{"))
+        return {(task["id"], task["since"]) for event in events if event["type"] == "app" for task in event["tasks"]}
+
+    def await_masters(self, command: str = "status") -> None:
+        """Waits until Marathon has registered with a leading master, and the command passes."""
         end = time.time() + 300
-        while not any(framework["active"] for framework in self.state().get("frameworks", [])) or self.run("status")[0] != 0:
+        while not any(framework["active"] for framework in self.state().get("frameworks", [])) or self.run(command)[0] != 0:
             if time.time() > end:
                 raise Violation("the masters have not recovered within five minutes")
             time.sleep(3)

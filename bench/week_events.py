@@ -55,6 +55,13 @@ class Week:
         self.is_balancer_restart_announced |= any(BALANCER_OUTAGE in step["reason"] for plan in plans for step in plan["steps"])
         self.drained |= {plan["host"] for plan in plans if any(step["action"] == "drain" for step in plan["steps"])}
 
+    def _apply_without_restarts(self) -> None:
+        before = self.cluster.task_starts()
+        self._change("apply")
+        if restarted := before - self.cluster.task_starts():
+            raise Violation(f"these tasks were restarted: {sorted(restarted)}")
+        self.figures.append(f"0 of {len(before)} tasks restarted")
+
     def _deploy(self, linger: int = 2) -> None:
         self.version = str(int(self.version) + 1)
         self.cluster.launch(web_services(self.version, linger=linger))
@@ -166,7 +173,7 @@ class Week:
 
     def renew_certificates(self) -> None:
         self.cluster.inventory["tls"] = self.cluster.tls | {"validity": "8000d", "renew_before": "3700d"}
-        self._change("apply")
+        self._apply_without_restarts()
 
     def remove_agent(self) -> None:
         """Removes an agent other than the database's: of those with a client, the one with the most web tasks."""
@@ -202,7 +209,18 @@ class Week:
 
     def three_masters(self) -> None:
         self._add("master-2", "master-3")
-        self._change("apply")
+        self._apply_without_restarts()
+        self._start_docker_task_without("master-1")
+
+    def _start_docker_task_without(self, master: str) -> None:
+        self.cluster.lab("power-off", master, check=True)
+        try:
+            self.cluster.await_masters("apps list")
+            self.cluster.launch([plain_service("0")])
+            self.cluster.must("apps remove", "/docker-plain")
+        finally:
+            self.cluster.lab("up", check=True)
+        self.figures.append(f"a Docker task started while {master} was off")
 
     def new_secret(self) -> None:
         file = self.cluster.secrets

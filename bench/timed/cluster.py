@@ -1,0 +1,77 @@
+"""The commands that work on a cluster, which has the settings of `lab up` and the stubs."""
+
+import json
+import tomllib
+
+from timed.hosts import booted
+from timed.timer import Plain, Row, Timer
+
+SSH = Plain("`ssh true`", "each true")
+
+
+def plain_installation(timer: Timer) -> tuple[float, float]:
+    """The seconds to install the packages that the plan uploads, and to remove them."""
+    files = {path.stem: path for path in timer.work.glob("dist/lab/*/*/*.rpm")}
+    for event in map(json.loads, timer.output("ours plan $i --json").splitlines()):
+        if event["type"] == "plan":
+            rpms = (f"{files[step['package']]}\n" for step in event["steps"] if step["action"] == "upload")
+            (timer.work / f"{event['host']}.rpms").write_text("".join(rpms))
+    install = """install() { scp -q $options $(<"$1.rpms") "${address[$1]}:" && on "$1" 'dnf -y install *.rpm'; }; in_parallel install"""
+    return timer.run(install).seconds, timer.run("""each 'dnf -y remove $(rpm -qp --qf "%{NAME} " *.rpm)'""").seconds
+
+
+def inspect(timer: Timer) -> None:
+    for name, command in [("`validate --hosts`", "validate --hosts"), ("`plan`", "plan"), ("`apply`, nothing to do", "apply --yes"),
+                          ("`status`", "status"), ("`verify`", "verify")]:
+        timer.time(name, f"ours {command} $i", SSH, rounds=3)
+    timer.time("`policy --import`", "ours policy $i --import", Plain("`ssh true` to one host", "on agent-1 true"), rounds=3)
+    timer.time("`logs`", "rm -rf logs; ours logs $i --out logs", Plain("`ssh journalctl`", "each 'journalctl --since -1h'"))
+    timer.time("`report`", "ours report last --html run.html", rounds=3)
+
+
+def marathon(timer: Timer, *requests: str) -> Plain:
+    """Sends requests of the form `METHOD PATH [OPTION...]` from the first master."""
+    secret = tomllib.loads((timer.work / "lab/secrets.toml").read_text())["marathon_secret"]
+    ask = f'ask() {{ curl -sSfL -u marathon:{secret} -H Content-Type:application/json -X $1 "$HOSTNAME:8080/v2/$2" "${{@:3}}"; }}'
+    wait = r"""while ask GET apps?embed=apps.deployments | grep '"deployments": *\[{'; do sleep 0.2; done"""
+    (timer.work / "requests").write_text("\n".join([ask, *(f"ask {request}" for request in requests), wait]))
+    return Plain("`ssh curl`, until the deployment ends", "on master-1 'bash -e' <requests")
+
+
+def applications(timer: Timer) -> None:
+    """Ends without any application, after timing the commands that only look at the cluster."""
+    app, numbers = {"cmd": "echo started; exec sleep 86400", "cpus": 0.01, "mem": 32, "instances": 2}, range(timer.size.apps)
+    (timer.work / "apps.json").write_text(json.dumps([app | {"id": f"/ours/{number}"} for number in numbers]))
+    launches = (f"PUT apps/plain/{number} -d '{json.dumps(app)}'" for number in numbers)
+    timer.time("`apps launch`", "ours apps launch $i --file apps.json", marathon(timer, *launches))
+    timer.time("`apps list`", "ours apps list $i", marathon(timer, "GET apps?embed=apps.tasks")._replace(name="`ssh curl`"), rounds=3)
+    tail = Plain("`ssh tail`", "each 'tail /var/lib/mesos/slaves/*/*/*/*/ours_0.*/runs/latest/std* || :'")
+    timer.time("`apps logs`", "ours apps logs $i /ours/0", tail, rounds=3)
+    timer.time("`apps restart`", "ours apps restart $i /ours/0", marathon(timer, "POST apps/plain/0/restart"))
+    inspect(timer)
+    timer.time("`apps remove`", "ours apps remove $i /ours", marathon(timer, *(f"DELETE apps/plain/{number}" for number in numbers)))
+
+
+def changes(timer: Timer) -> None:
+    timer.time("`verify --tasks`", "ours verify $i --tasks")
+    timer.run("""grep -q '^\\[vars\\]' $i || echo '[vars]' >>$i; sed -i '/^\\[vars\\]/a bench_note = 1' $i""")
+    timer.time("`apply`, ten files on each host", "ours apply $i --yes", SSH)
+    timer.time("`rollback`", "ours rollback $i --yes", SSH)
+    timer.run("sed -i /^bench_note/d $i")
+    reboot = """on agent-2 'touch /run/before && systemctl reboot' || :
+        until on agent-2 '! test -e /run/before && systemctl is-system-running --wait'; do sleep 0.5; done"""
+    timer.time("`reboot` of one agent", "ours reboot $i --yes --limit agent-2", Plain("`ssh reboot`, until it has booted", reboot))
+
+
+def measure(timer: Timer) -> None:
+    sizes = timer.size.masters, timer.size.agents
+    with booted(timer, *sizes) as lab_rows:
+        installation, removal = plain_installation(timer)
+    for name, row in lab_rows.items():
+        timer.keep(name, row)
+    with booted(timer, *sizes):
+        timer.run("""sed -i 's/^roles = \\[/&"bench-notes", /' $i""")
+        timer.keep("`apply`, first run", Row(timer.run("ours apply $i --yes"), "`scp`, `dnf install`", installation))
+        applications(timer)
+        changes(timer)
+        timer.keep("`reset`", Row(timer.run("ours reset $i --yes"), "`ssh dnf remove`", removal))
