@@ -21,7 +21,9 @@ excerpt() {
     local kind=$1 name=$2 limit=$3 encoded
     shift 3
     encoded=$("$@" </dev/null 2>/dev/null | tail -c "$limit" | base64 -w0) || record missing "$name could not be read completely"
-    printf '%s\t=%s\t%s\t=%s\n' "$kind" "$(printf %s "$name" | base64 -w0)" "$limit" "$encoded"
+    # An excerpt is printed at once, instead of being collected in $records.
+    records='' record "$kind" "$name" "$limit"
+    printf '%s\t=%s\n' "$record" "$encoded"
     left=$((left - ${#encoded} * 3 / 4))
     left=$((left < 0 ? 0 : left))
 }

@@ -162,7 +162,7 @@ fn only_a_transfer_waits_for_the_end_of_an_outage() {
             }
         };
         let mut connection = Connection::new(open(), Box::new(again));
-        connection.repeat(interrupted, |session, _| session.run(&Command::new("true"))).is_ok()
+        connection.repeat(interrupted, &Command::new("true")).is_ok()
     };
     assert!(through(4, Interrupted::Transfer));
     assert!(!through(5, Interrupted::Transfer));
