@@ -155,5 +155,5 @@ fn a_network_that_is_gone_is_a_failure_and_a_new_one_is_not() {
     assert!(site.apply(ALL).unwrap().all_well());
     assert_eq!(lost(&site), [""; 0]);
     site.bench.hosts.all().for_each(|mut host| host.profiles.networks.clear());
-    assert!(matches!(&lost(&site)[..], [seen] if seen.ends_with(": pages")), "{:?}", lost(&site));
+    assert!(matches!(&lost(&site)[..], [seen] if seen.contains("start on pages:")), "{:?}", lost(&site));
 }
