@@ -1,11 +1,14 @@
 //! Atomic creation of large files.
 
-use std::io;
+use std::io::{self, Seek as _, Write};
 use std::os::fd::AsRawFd as _;
 
 use camino::{Utf8Path, Utf8PathBuf};
-use rustix::fs::{AtFlags, CWD, Mode, OFlags, linkat};
+use rustix::fs::{Advice, AtFlags, CWD, Mode, OFlags, fadvise, linkat};
 use tempfile::{NamedTempFile, TempPath};
+
+/// How many bytes are written between two hints to the kernel.
+const WRITE_BEHIND: u64 = 16 << 20;
 
 /// A file with mode 0600 that appears at its path only when it is finished.
 ///
@@ -66,6 +69,23 @@ impl Unfinished {
         };
         temporary.persist(&self.path)?;
         fs_err::File::open(directory)?.sync_all()
+    }
+}
+
+/// For a large file that is not read again: it goes to disk while it is written, which shortens [`Unfinished::finish`].
+impl Write for &Unfinished {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let mut file = &self.file;
+        let count = file.write(bytes)?;
+        if file.stream_position()? % WRITE_BEHIND < count as u64 {
+            // This starts writing the file's pages without waiting for them, and frees those that are written.
+            let _ = fadvise(file.file(), 0, None, Advice::DontNeed);
+        }
+        Ok(count)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
     }
 }
 

@@ -30,7 +30,7 @@ pub(super) fn save(common: &Common, SaveArgs { volume, out }: &SaveArgs) -> Resu
     with_hosts(common, &volume.hosts, "apps save", volume.kind(), |session, prepared| {
         let ask = || volume.confirm(common, prepared);
         let output: &mut dyn Write = match &file {
-            Some(file) => &mut file.file(),
+            Some(file) => &mut &*file,
             None => &mut Stdout,
         };
         let outcome = commands::save(session, volume.options(name, prepared), output, ask)?;
