@@ -23,6 +23,7 @@ excerpt() {
     encoded=$("$@" </dev/null 2>/dev/null | tail -c "$limit" | base64 -w0) || record missing "$name could not be read completely"
     # An excerpt is printed at once, instead of being collected in $records.
     records='' record "$kind" "$name" "$limit"
+    # shellcheck disable=SC2154 # records.sh sets it
     printf '%s\t=%s\n' "$record" "$encoded"
     left=$((left - ${#encoded} * 3 / 4))
     left=$((left < 0 ? 0 : left))

@@ -169,15 +169,16 @@ unswap() {
     mv -T -- "$here/newer" "$(<"$here/place")" && flush
 }
 
+# for_each FUNCTION SOURCE ARGUMENT VOLUME...: stops at the first failure.
+for_each() (
+    for id in "${@:4}"; do recovered=${recovered%/*}/$id && "$1" "$2" "$3" || exit; done
+)
+
 # replace SOURCE RUN TASK VOLUME...: puts the spools of all of a task's volumes in place, or of none.
 replace() {
     trap '' HUP PIPE
-    for id in "${@:4}"; do recovered=${recovered%/*}/$id && accept "$1" "$2" || exit; done
-    for id in "${@:4}"; do
-        recovered=${recovered%/*}/$id && (swap "$1" "$3") && continue
-        for id in "${@:4}"; do recovered=${recovered%/*}/$id && unswap "$1"; done
-        exit 1
-    done
+    for_each accept "$1" "$2" "${@:4}" || exit
+    for_each swap "$1" "$3" "${@:4}" || { for_each unswap "$1" - "${@:4}"; exit 1; }
 }
 
 "$@"
