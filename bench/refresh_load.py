@@ -155,7 +155,7 @@ def measure(mesos_dns: pathlib.Path, directory: pathlib.Path, master: Master, re
     source = {"masters": [f"{LOOPBACK}:{port}"], "refreshSeconds": 1, "stateTimeoutSeconds": 1, "IPSources": ["netinfo"]}
     config.write_text(json.dumps(source | {"dnson": False, "externalon": False, "httplistener": LOOPBACK, "httpport": dns_port}))
     options = [f"--listen={LOOPBACK}", f"--port={port}", f"--master={LOOPBACK}:{master.server_port}", "--follow-health"]
-    options += [f"--work-dir={directory}", f"--frozen-file={directory}/frozen"]
+    options += [f"--address={LOOPBACK}", f"--work-dir={directory}", f"--frozen-file={directory}/frozen"]
     threading.Thread(target=master.serve_forever, daemon=True).start()
     with (
         running(directory / "publisher.log", sys.executable, "-IS", ROOT / "templates/state-copy/publisher.py", *options) as publisher,

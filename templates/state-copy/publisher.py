@@ -2,7 +2,8 @@
 # Written by calico-mesos-install: change the inventory, not this file.
 """Serves Mesos-DNS a copy of the local master's state, while that master leads and knows the running tasks.
 
-Mesos-DNS keeps its records if a response is not JSON, and tries the next master. Runs with Python 3.6 and later.
+Mesos-DNS keeps its records if a response is not JSON, and tries the next master. If it has used a name, it reads only `leader` from the
+response, and repeats the request at that address (`loadWrap` in records/generator.go of 0.6.0). Runs with Python 3.6 and later.
 """
 
 import argparse
@@ -104,7 +105,12 @@ def copy_task(task: Json) -> Json:
     )
 
 
-def copy_state(state: Json, follow_health: bool) -> Json:
+def master_names(members: List[str]) -> List[Json]:
+    """A Mesos-DNS that knows the masters by name has no addresses for master.mesos and masterN.mesos, but it names every framework."""
+    return [{"name": name, "hostname": address, "tasks": []} for n, address in enumerate(members) for name in ("master", f"master{n}")]
+
+
+def copy_state(state: Json, follow_health: bool, members: List[str]) -> Json:
     """Only what Mesos-DNS turns into records (records/generator.go of 0.6.0). Flags, labels and containers can hold credentials."""
     frameworks = []
     for framework in state["frameworks"]:
@@ -113,7 +119,7 @@ def copy_state(state: Json, follow_health: bool) -> Json:
             tasks = prefer_healthy(tasks)
         frameworks.append(dict(pick(framework, "name", "hostname", "pid"), tasks=[copy_task(task) for task in tasks]))
     agents = [pick(agent, "id", "hostname", "pid") for agent in state["slaves"]]
-    return {"leader": state["leader"], "slaves": agents, "frameworks": frameworks}
+    return {"leader": state["leader"], "slaves": agents, "frameworks": frameworks + master_names(members)}
 
 
 class Election:
@@ -151,6 +157,8 @@ class Publisher:
         self.options = options
         self.election: Optional[Election] = None
         self.compressed: Optional[bytes] = None
+        # The address of the master that has a copy.
+        self.source: Optional[str] = None
         self.status = self.logged_status = "it has not read the master's state yet"
         self.log = Log()
         # Whether Mesos-DNS may start: a master has had a copy since this program started.
@@ -219,7 +227,7 @@ class Publisher:
     def refresh(self) -> None:
         compressed = None
         try:
-            copy = copy_state(self.complete_state(), self.options.follow_health)
+            copy = copy_state(self.complete_state(), self.options.follow_health, self.options.member)
             compressed = gzip.compress(json.dumps(copy, separators=(",", ":")).encode(), compresslevel=3)
             status = "the state is published"
         except Withheld as reason:
@@ -242,9 +250,11 @@ class Publisher:
 
     def report(self) -> None:
         """Keeps `SECONDS REASON` in a file while no master has a copy. Names must not depend on free space for it."""
-        path = self.options.frozen_file
+        path, own = self.options.frozen_file, self.options.address
+        peers = (member for member in self.options.member if member != own)
+        self.source = own if self.compressed else next(filter(self.peer_publishes, peers), None)
         with contextlib.suppress(OSError):
-            if self.compressed or any(map(self.peer_publishes, self.options.peer)):
+            if self.source:
                 self.published_time, self.frozen_since = time.time(), time.monotonic()
                 self.is_ready = True
                 os.remove(path)
@@ -259,13 +269,15 @@ def http_response(status: str, body: bytes, headers: str = "") -> bytes:
 
 
 def respond(publisher: Publisher, request: str) -> bytes:
-    compressed = publisher.compressed
+    compressed, source = publisher.compressed, publisher.source
     method, _, rest = request.partition(" ")
     path = rest.partition(" ")[0]
     if path == "/health" and publisher.is_ready:
         return http_response("200 OK", b"it is ready\n")
     if path not in ("/health", STATE_PATH, "/master/state"):
         return http_response("404 Not Found", b"not found\n")
+    if path != "/health" and source and re.search(r"(?im)^host: *state-copy-\d+\.invalid", request):
+        return http_response("200 OK", json.dumps({"leader": f"master@{source}:{publisher.options.port}"}).encode())
     if path == "/health" or compressed is None:
         return http_response("503 Service Unavailable", f"{publisher.status}\n".encode())
     if method == "HEAD":
@@ -322,6 +334,7 @@ def serve(publisher: Publisher) -> int:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--address", required=True, help="where the other hosts reach this one")
     parser.add_argument("--listen", required=True, metavar="ADDRESS")
     parser.add_argument("--port", required=True, type=int)
     parser.add_argument("--frozen-file", required=True, help="exists while no master has a copy")
@@ -329,7 +342,7 @@ def main() -> None:
     parser.add_argument("--work-dir", required=True, help="the master's work directory")
     parser.add_argument("--tls", action="store_true", help="connect to the master with TLS")
     parser.add_argument("--follow-health", action="store_true", help="if a name has healthy tasks, omit its others")
-    parser.add_argument("--peer", action="append", default=[], metavar="ADDRESS", help="another master")
+    parser.add_argument("--member", action="append", default=[], metavar="ADDRESS", help="a master, also this one")
     publisher = Publisher(parser.parse_args())
     serve(publisher)
     # By default, parsing one state triggers dozens of collections that find nothing.

@@ -26,7 +26,8 @@ block_lines() {
     part[1] == $0 { sub(/^# wanted: /, ""); wanted[++total] = $0 }
     END {
         if (source != "") for (total = 0; (getline line <source) > 0;) wanted[++total] = line
-        for (n = 1; n <= total; n++) if (split(wanted[n], part) > 1) { lines[part[1]]++; last[part[1]] = part[2] }
+        # A name in .invalid is an alias for one program, and does not name the host.
+        for (n = 1; n <= total; n++) if (split(wanted[n], part) > 1 && part[2] !~ /[.]invalid$/) { lines[part[1]]++; last[part[1]] = part[2] }
         if (source != "" && full != "") print "# full name: " full
         for (n = 1; n <= total; n++) {
             line = adapted(wanted[n])

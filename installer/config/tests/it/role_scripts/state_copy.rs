@@ -57,6 +57,30 @@ fn mesos_dns_also_asks_a_master_that_leaves_in_a_later_plan() {
 }
 
 #[test]
+fn other_masters_change_only_the_names_on_an_agent() {
+    let agent = |inventory: &str| {
+        let host = rendered(inventory, &Data::built_in()).unwrap().remove(3);
+        let config =
+            host.files[&"/etc/mesos-dns/config.json".parse::<HostPath>().unwrap()].content.to_string();
+        (config, String::from_iter(host.blocks.values().map(|block| block.content.joined())))
+    };
+    let moved = INVENTORY.replace("10.0.0.{1..3}", "10.0.0.{5..7}");
+    let ((config, _), (later_config, names)) = (agent(INVENTORY), agent(&moved));
+    assert_eq!(config, later_config);
+    let config: Value = serde_json::from_str(&config).unwrap();
+    let resolved = config["masters"].as_array().unwrap().iter().map(|master| {
+        let name = master.as_str().unwrap().replace(":5053", "");
+        names.lines().find_map(|line| line.strip_suffix(&name)).unwrap().trim()
+    });
+    assert_eq!(Vec::from_iter(resolved), ["10.0.0.5", "10.0.0.6", "10.0.0.7", "10.0.0.5", "10.0.0.6"]);
+    // The first line with an address decides its reverse lookup.
+    assert!(names.find(" m1").unwrap() < names.find("state-copy-1").unwrap());
+
+    let (config, names) = agent(&format!("{moved}name_resolution = 'dns'"));
+    assert!(config.contains("10.0.0.5:5053") && names.is_empty());
+}
+
+#[test]
 fn no_file_mentions_the_role_in_a_cluster_without_it() {
     let host = master(&without_copy(), &Data::built_in());
     for (path, file) in &host.files {

@@ -72,7 +72,7 @@ class Publishing(unittest.TestCase):
         self.master.registry = registry("a", "b")
         self.options = argparse.Namespace(
             listen="127.0.0.1", port=0, frozen_file=str(self.frozen), master=f"127.0.0.1:{self.master.server_address[1]}",
-            work_dir=directory.name, tls=False, follow_health=True, peer=[],
+            work_dir=directory.name, tls=False, follow_health=True, address="127.0.0.1", member=["127.0.0.1", "127.0.0.2"],
         )
         self.publisher = program.Publisher(self.options)
         self.options.port = program.serve(self.publisher)
@@ -109,6 +109,10 @@ class Publishing(unittest.TestCase):
             return [task["id"] for framework in json.loads(body)["frameworks"] for task in framework["tasks"]]
         except ValueError:
             return body
+
+    def follower(self):
+        own = {"address": "127.0.0.2", "frozen_file": str(self.frozen.with_name("other"))}
+        return program.Publisher(argparse.Namespace(**{**vars(self.options), **own}))
 
     def assert_withheld_for(self, seconds, reason):
         self.assertIn(reason, self.after(0))
@@ -237,8 +241,8 @@ class Publishing(unittest.TestCase):
         self.assertEqual(self.after(0), ["web.1", "web.2", "db.1", "web.4"])
 
     def test_names_are_frozen_while_no_master_publishes(self):
-        other_file = self.frozen.with_name("other")
-        other = program.Publisher(argparse.Namespace(port=self.options.port, peer=["127.0.0.1"], frozen_file=str(other_file)))
+        other = self.follower()
+        other_file = pathlib.Path(other.options.frozen_file)
         self.after(500)
         self.master.state = {"pid": PID}
         self.after(130)
@@ -250,6 +254,27 @@ class Publishing(unittest.TestCase):
         other.report()
         self.assertFalse(self.frozen.exists() or other_file.exists())
         self.assertTrue(other.is_ready)
+
+    def test_a_request_by_name_leads_to_the_master_with_the_copy(self):
+        other = self.follower()
+
+        def responses(host):
+            self.after(0)
+            other.report()
+            request = f"GET /master/state.json HTTP/1.1\r\nHost: {host}:5053\r\n\r\n"
+            return [program.respond(one, request).decode().partition("\r\n\r\n")[2] for one in (self.publisher, other)]
+
+        self.assertEqual(list(map(json.loads, responses("state-copy-3.invalid"))), [{"leader": f"master@127.0.0.1:{self.options.port}"}] * 2)
+        # Mesos-DNS would take any JSON from an address for the whole state.
+        self.assertRaises(ValueError, json.loads, responses("127.0.0.2")[1])
+        self.master.state = {"pid": PID}
+        for response in responses("state-copy-3.invalid"):
+            self.assertRaises(ValueError, json.loads, response)
+
+    def test_the_copy_names_the_masters(self):
+        self.after(0)
+        names = [(framework["name"], framework["hostname"]) for framework in json.loads(self.get()[1])["frameworks"][1:]]
+        self.assertEqual(names, [("master", "127.0.0.1"), ("master0", "127.0.0.1"), ("master", "127.0.0.2"), ("master1", "127.0.0.2")])
 
 
 unittest.main(buffer=True)

@@ -54,6 +54,7 @@ fn the_host_keeps_its_domain_unless_the_inventory_names_another() {
     assert_eq!(write(&place, WANTED)[2], "10.0.0.3 a1.site.org a1");
     place.program("getent", "exit 2");
     assert_eq!(write(&place, "10.0.0.3 a1\n")[0], "10.0.0.3 a1.site.org a1");
+    assert_eq!(write(&place, "10.0.0.3 a1\n10.0.0.3 state-copy-1.invalid\n")[0], "10.0.0.3 a1.site.org a1");
     let lines = write(&place, "10.0.0.3 a1.new.org a1\n10.0.0.3 a1\n");
     assert_eq!(lines, ["10.0.0.3 a1.new.org a1", "127.0.1.1 a1.site.org a1"]);
 }
