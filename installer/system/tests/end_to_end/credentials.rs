@@ -71,7 +71,11 @@ fn an_open_znode_is_protected_again(lab: &Lab) {
     let program = "/usr/local/libexec/calico-mesos-install/zookeeper-rights";
     let open = || lab.on("master-1", &format!("{program} --open /etc/mesos/zk-masters"));
     open();
-    lab.run("verify", &[]).exit(1).assert_check("strangers-refused", "master-1", &["cdrwa"]);
+    lab.run("verify", &[]).exit(1).assert_check(
+        "strangers-refused",
+        "master-1",
+        &["/mesos writable by anyone"],
+    );
     let started = lab.started("master-1", "mesos-master");
     lab.apply().exit(0);
     assert_eq!(lab.started("master-1", "mesos-master"), started);
