@@ -9,7 +9,7 @@ use transport::Command;
 
 use super::redact::without_apps;
 use super::{Facts, Nonce, ParseFactsError, records};
-use config::desired::DesiredHost;
+use config::desired::{DesiredHost, Text};
 use config::shell::joined;
 use model::{HostPath, UnitName};
 
@@ -30,7 +30,10 @@ pub struct LogsQuery {
     units: BTreeSet<UnitName>,
     /// Log files and log directories.
     places: Vec<HostPath>,
+    /// The managed files to read on the host.
     config: BTreeSet<HostPath>,
+    /// The managed files that have their rendered content, which need no transfer.
+    rendered: Vec<(HostPath, Text)>,
     /// Files that are excluded even if they are in a log directory.
     secret: BTreeSet<HostPath>,
     since: Duration,
@@ -65,15 +68,26 @@ impl LogsQuery {
         facts: &Facts,
         places: Vec<HostPath>,
         since: Duration,
-        most_bytes: u64,
+        mut most_bytes: u64,
     ) -> Self {
-        let files = |secret: bool| {
-            desired.files.iter().filter(move |(_, file)| file.secret == secret).map(|(path, _)| path.clone())
-        };
+        let files = |secret: bool| desired.files.iter().filter(move |(_, file)| file.secret == secret);
         let earlier = facts.receipt.iter().flat_map(|receipt| &receipt.units);
         let units = desired.units.iter().map(|unit| &unit.name).chain(earlier).cloned().collect();
-        let config = files(false).chain(desired.blocks.keys().cloned()).collect();
-        Self { units, places, config, secret: files(true).collect(), since, most_bytes }
+        let (mut config, mut rendered) = (BTreeSet::from_iter(desired.blocks.keys().cloned()), Vec::new());
+        for (path, file) in files(false) {
+            let size = file.content.len() as u64;
+            // As in the script, one file may take an eighth of the remaining bytes.
+            if facts.files.get(path).is_some_and(|now| now.digest == Some(file.digest()))
+                && size <= most_bytes / 8
+            {
+                most_bytes -= size;
+                rendered.push((path.clone(), file.content.clone()));
+            } else {
+                config.insert(path.clone());
+            }
+        }
+        let secret = files(true).map(|(path, _)| path.clone()).collect();
+        Self { units, places, config, rendered, secret, since, most_bytes }
     }
 
     /// The command for the query. Its output is framed by `nonce`.
@@ -133,6 +147,9 @@ impl LogsQuery {
             }
             logs.excerpts.push(Excerpt { name, text });
         }
+        let rendered = self.rendered.iter();
+        logs.excerpts
+            .extend(rendered.map(|(path, text)| Excerpt { name: config_name(path), text: text.to_string() }));
         Ok(logs)
     }
 
@@ -145,11 +162,15 @@ impl LogsQuery {
         let path: HostPath = source.parse().ok().filter(|path| !self.secret.contains(path))?;
         let is_log = self.places.iter().any(|place| Utf8Path::new(source).starts_with(place.as_str()));
         match kind {
-            "config" if self.config.contains(&path) => Some(format!("config{path}").into()),
+            "config" if self.config.contains(&path) => Some(config_name(&path)),
             "file" if is_log => Some(format!("files{path}").into()),
             _ => None,
         }
     }
+}
+
+fn config_name(path: &HostPath) -> Utf8PathBuf {
+    format!("config{path}").into()
 }
 
 #[cfg(test)]
@@ -181,6 +202,35 @@ mod tests {
         }
         assert!(parse(&format!("journal\tkernel\t99\t{}", "x".repeat(21))).is_err());
         assert!(parse(&["missing\tx"; 1000].join("\n")).is_err());
+    }
+
+    #[test]
+    fn only_files_that_differ_from_their_rendering_are_read_on_the_host() {
+        let inventory = "[cluster]\nname = 'c'\nrelease = 'lab'\ncontainerizers = ['mesos']\n\
+                         [[hosts]]\nname = 'm'\naddress = '10.0.0.1'\nroles = ['master', 'agent']";
+        let desired = testkit::fixtures::rendered(inventory, &data::Data::built_in()).unwrap().remove(0);
+        let found = |digest| crate::FileFacts {
+            digest: Some(digest),
+            owner: "root".to_owned(),
+            group: "root".to_owned(),
+            mode: "0644".parse().unwrap(),
+            kind: "regular file".to_owned(),
+            content: None,
+        };
+        let files = desired.files.iter().map(|(path, file)| (path.clone(), found(file.digest()).into()));
+        let mut facts = Facts { files: files.collect(), ..Facts::default() };
+        facts.files.insert("/etc/mesos/zk".parse().unwrap(), found(model::Digest::of("edited")).into());
+
+        let query = LogsQuery::new(&desired, &facts, Vec::new(), Duration::ZERO, LogsQuery::LARGEST);
+        assert_eq!(
+            Vec::from_iter(query.config.iter().map(HostPath::as_str)),
+            ["/etc/hosts", "/etc/mesos/zk"]
+        );
+        let nonce = Nonce::new(1);
+        let logs = query.parse(&nonce, &format!("begin\t{nonce}\nend\t{nonce}\t0\n")).unwrap();
+        let text = |name: &str| Some(logs.excerpts.iter().find(|it| it.name == name)?.text.trim());
+        assert_eq!(text("config/etc/mesos-slave/ip"), Some("10.0.0.1"));
+        assert_eq!(text("config/etc/mesos/zk-masters"), None, "it is secret");
     }
 
     #[test]
