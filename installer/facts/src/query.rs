@@ -132,6 +132,17 @@ impl FactsQuery {
         query
     }
 
+    /// If the facts for `earlier` answer this query except for the contents of some files, returns those files.
+    pub fn files_beyond(&self, earlier: &Self) -> Option<Vec<HostPath>> {
+        let Self { packages, files, settings, .. } = earlier.clone();
+        let is_answered = self.packages.iter().all(|package| packages.contains(package))
+            && self.settings.iter().all(|setting| settings.contains(setting))
+            && self.files.keys().eq(files.keys())
+            && *earlier == Self { packages, files, settings, ..self.clone() };
+        let others = self.files.iter().filter(|(path, digest)| earlier.files.get(*path) != Some(digest));
+        is_answered.then(|| others.map(|(path, _)| path.clone()).collect())
+    }
+
     /// The names of the systemd units whose state this query looks up.
     pub(super) fn units(&self) -> impl Iterator<Item = &str> {
         let of_system = if self.with_receipt { SYSTEM_UNITS } else { &[] };
@@ -242,6 +253,29 @@ mod tests {
     use super::*;
     use config::receipt::Receipt;
     use model::Nevra;
+
+    #[test]
+    fn earlier_facts_are_reused_only_if_nothing_but_contents_differs() {
+        let query = |contents: [&str; 2]| FactsQuery {
+            packages: vec!["mesos".parse().unwrap()],
+            files: BTreeMap::from_iter(
+                ["/a", "/b"]
+                    .map(|path| path.parse().unwrap())
+                    .into_iter()
+                    .zip(contents.map(Digest::of).map(Some)),
+            ),
+            ..FactsQuery::default()
+        };
+        let (earlier, later) = (query(["a", "b"]), query(["a", "c"]));
+        assert_eq!(later.files_beyond(&earlier), Some(vec!["/b".parse().unwrap()]));
+        for other in [
+            FactsQuery { packages: vec!["etcd".parse().unwrap()], ..later.clone() },
+            FactsQuery { units: vec!["etcd.service".parse().unwrap()], ..later.clone() },
+            FactsQuery { files: BTreeMap::new(), ..later },
+        ] {
+            assert_eq!(other.files_beyond(&earlier), None, "{other:?}");
+        }
+    }
 
     /// The script extracts all names from a receipt, and no other text.
     #[test]

@@ -75,6 +75,25 @@ impl ConnectedHost<'_> {
         Ok(())
     }
 
+    /// Turns the facts for `inventory` into those for `desired`. A rollback often changes only files, and the other facts
+    /// take most of the time.
+    fn gather_differences(
+        &mut self,
+        inventory: &DesiredHost,
+        desired: &DesiredHost,
+        events: &Events,
+    ) -> Result<(), HostError> {
+        let query = FactsQuery::about(desired);
+        let Some(paths) = query.files_beyond(&FactsQuery::about(inventory)) else {
+            return self.gather(FactsQuery::about, desired, events);
+        };
+        self.gather_files(&paths, desired)?;
+        self.facts.settings.retain(|name, _| query.settings.iter().any(|setting| setting.name == *name));
+        read_policy(self.host.as_mut(), &mut self.facts, desired)?;
+        receive(&mut self.facts, desired, events);
+        Ok(())
+    }
+
     /// Reads the current state of the files at `paths` again. The rest of `self.facts` is left unchanged.
     pub(super) fn gather_files(
         &mut self,
@@ -248,7 +267,8 @@ impl Run<'_> {
         events.send(Event::Phase { phase: Phase::Facts, hosts: others });
         let asked = self.on_all(|host| {
             let Some(desired) = host.changed_target(mission) else { return };
-            host.connected(|connected| connected.gather(FactsQuery::about, &desired, &events));
+            let inventory = Arc::clone(&host.inventory);
+            host.connected(|connected| connected.gather_differences(&inventory, &desired, &events));
         });
         asked.map(drop)
     }
