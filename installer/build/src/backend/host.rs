@@ -70,7 +70,11 @@ pub(super) fn command(isolation: Isolation, task: &BuildTask<'_>) -> CommandLine
     line.arguments.extend(defines(macros.iter().map(|(name, value)| (name.as_str(), value.clone()))));
     let spec = task.topdir.join("SPECS").join(format!("{}.spec", task.package));
     line.arguments.extend(["-bb".to_owned(), spec.into_string()]);
+    // The cache key records the distribution's compilers, and hosts have only their runtime libraries.
+    let ccache = task.ccache.map(|ccache| format!("{}:", ccache.compilers)).unwrap_or_default();
+    let path = format!("{ccache}/usr/sbin:/usr/bin:{}", std::env::var("PATH").unwrap_or_default());
     line.environment = vec![
+        ("PATH".to_owned(), path),
         ("SOURCE_DATE_EPOCH".to_owned(), task.epoch.to_string()),
         // The user's own ~/.rpmmacros and ccache settings must not have an effect.
         ("HOME".to_owned(), task.topdir.to_string()),
@@ -80,9 +84,7 @@ pub(super) fn command(isolation: Isolation, task: &BuildTask<'_>) -> CommandLine
         ("GIT_CEILING_DIRECTORIES".to_owned(), task.topdir.parent().unwrap_or(task.topdir).to_string()),
     ];
     if let Some(ccache) = task.ccache {
-        let path = std::env::var("PATH").unwrap_or_default();
         line.environment.extend([
-            ("PATH".to_owned(), format!("{}:{path}", ccache.compilers)),
             ("CCACHE_DIR".to_owned(), ccache.directory.to_string()),
             // ccache identifies a compiler by its content, since timestamps are unreliable.
             ("CCACHE_COMPILERCHECK".to_owned(), "content".to_owned()),
@@ -100,8 +102,10 @@ mod tests {
     #[test]
     fn the_build_is_alone_with_its_directory() {
         let macros = [("_libdir".to_owned(), "/usr/lib64".to_owned())];
-        insta::assert_snapshot!(shown(&command(Isolation::Root, &task(&macros))), @"
+        let line = shown(&command(Isolation::Root, &task(&macros)));
+        insta::assert_snapshot!(line.replace(&std::env::var("PATH").unwrap(), "$PATH"), @"
         in /out/.work/mesos
+        PATH=/usr/sbin:/usr/bin:$PATH
         SOURCE_DATE_EPOCH=1464739200
         HOME=/out/.work/mesos
         TMPDIR=/out/.work/mesos/tmp

@@ -115,6 +115,19 @@ fn the_build_has_no_network() {
     assert_eq!(built.status, 0, "{}{}", built.stderr, built.stdout);
 }
 
+#[test]
+fn the_distributions_compiler_is_preferred_to_an_earlier_one_in_the_path() {
+    let data = Data::new();
+    let tool = Tool::with_data(&data);
+    data.write("base.spec.tera", &Data::base().replace("%install", "%install\ng++ --version"));
+    let programs = tool.directory.join("newer");
+    fs_err::create_dir(&programs).unwrap();
+    fs_err::os::unix::fs::symlink("/bin/false", programs.join("g++")).unwrap();
+    let path = format!("{programs}:{}", std::env::var("PATH").unwrap());
+    let built = tool.build_with(&[("PATH", &path)], &["base"]);
+    assert_eq!(built.status, 0, "{}{}", built.stderr, built.stdout);
+}
+
 /// As on Enterprise Linux 7 and 8.
 #[test]
 fn an_old_util_linux_builds_with_a_warning_that_names_it() {
