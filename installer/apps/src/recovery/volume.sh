@@ -178,7 +178,10 @@ for_each() (
 replace() {
     trap '' HUP PIPE
     for_each accept "$1" "$2" "${@:4}" || exit
-    for_each swap "$1" "$3" "${@:4}" || { for_each unswap "$1" - "${@:4}"; exit 1; }
+    for_each swap "$1" "$3" "${@:4}" && return
+    # One volume that cannot be put back must not keep the others from it.
+    for volume in "${@:4}"; do for_each unswap "$1" - "$volume"; done
+    exit 1
 }
 
 "$@"

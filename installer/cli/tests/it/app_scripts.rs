@@ -120,6 +120,19 @@ fn a_volume_is_copied_to_another_agent_after_a_killed_run() {
 }
 
 #[test]
+fn a_failed_load_restores_the_volumes_after_one_that_it_cannot() {
+    let directory = testkit::directory::for_scripts();
+    let agent = Agent::new(directory.path(), "a");
+    let holder = json!({"task": "db.1", "host": "a", "volumes": ["gone", "second", "third"]});
+    let holder: Holder = serde_json::from_value(holder).unwrap();
+    agent.shell("mkdir -p volumes/roles/db/second && echo own >volumes/roles/db/second/file");
+    agent.shell("mkdir -p volumes/recovered/{gone/loaded/newer,{second,third}/.spool-run/data}");
+    let replace = holder.directories("unused").next().unwrap().replace_all("loaded", "run");
+    assert!(agent.run(&replace).is_err());
+    assert_eq!(agent.shell("cat volumes/roles/db/second/file"), "own");
+}
+
+#[test]
 fn a_load_that_fails_at_the_second_volume_restores_the_first() {
     let directory = testkit::directory::for_scripts();
     let agent = Agent::new(directory.path(), "a");
