@@ -71,7 +71,6 @@ class Cluster:
         self.seconds: dict[str, dict[str, list[float]]] = collections.defaultdict(lambda: collections.defaultdict(list))
         self.profiles: dict[str, list[dict[str, float]]] = collections.defaultdict(list)
         self.programs: dict[int, int] = {}
-        self.imports: dict[str, list[float]] = {"import": [], "plan": []}
 
     def measure(self, rounds: int) -> dict[str, Any]:
         for number in range(rounds):
@@ -91,32 +90,12 @@ class Cluster:
                     self.compare(self.rival, hosts)
                 if number == 0:
                     self.with_tasks(hosts)
-        with self.booted() as hosts:
-            self.time_import(hosts)
-        return {"masters": MASTERS, "agents": AGENTS, "seconds": self.seconds, "profiles": self.profiles, "programs": self.programs,
-                "import": self.imports}
+        return {"masters": MASTERS, "agents": AGENTS, "seconds": self.seconds, "profiles": self.profiles, "programs": self.programs}
 
     def repeat(self, workload: str, hosts: list[Host]) -> None:
         for _ in range(REPETITIONS):
             self.apply(workload, changed=0)
             self.floor(workload, hosts)
-
-    def time_import(self, hosts: list[Host]) -> None:
-        """Alternates between `init --import`, which must find all hosts, and a `plan` with nothing to do."""
-        # The import reads etcd without a certificate.
-        self.bed.inventory.write_text(self.bed.inventory.read_text() + '[tls]\nmode = "off"\n')
-        call(*self.bed.command("apply", "--yes"))
-        call(*self.bed.command("verify"))
-        config = self.bed.lab / "home/.ssh/config"
-        config.parent.mkdir(parents=True, exist_ok=True)
-        config.write_text(f"IdentityFile {hosts[0].key}\nUserKnownHostsFile {hosts[0].known_hosts}\n")
-        environment = os.environ | {"HOME": str(config.parents[1])}
-        command = [self.bed.program, "init", "--import", f"root@{hosts[0].door}"]
-        if len(tomllib.loads(call(*command, env=environment))["hosts"]) != len(hosts):
-            raise Failed("`init --import` missed hosts")
-        for _ in range(REPETITIONS):
-            self.imports["import"].append(seconds(call, *command, env=environment))
-            self.imports["plan"].append(seconds(call, *self.bed.command("plan", "--detailed-exitcode")))
 
     def with_tasks(self, hosts: list[Host]) -> None:
         """Counts the programs of a run with two tasks on each agent and with ten, half of them in Docker, and times it."""

@@ -20,8 +20,6 @@ def cluster(figures: dict[str, Any]) -> Iterator[Target]:
             yield Target(workload, unit, limit, median(by_tool[Ours.name]) / median(by_tool[other]))
     if programs := figures.get("programs"):
         yield Target(TASKS, "programs on an agent, as with two tasks", programs["2"], programs["10"])
-    if times := figures.get("import"):
-        yield Target("`init --import`", "× a `plan` with nothing to do", 2.0, median(times["import"]) / median(times["plan"]))
     quick = figures["quick start"]
     yield Target("`verify --tasks` in the quick start", "× the first `apply`", 2.0, quick["verify"] / quick["apply"])
 

@@ -63,10 +63,18 @@ def changes(timer: Timer) -> None:
     timer.time("`reboot` of one agent", "ours reboot $i --yes --limit agent-2", Plain("`ssh reboot`, until it has booted", reboot))
 
 
+def import_cluster(timer: Timer) -> None:
+    """The import refuses masters with credentials, and reads etcd without a certificate."""
+    timer.run(r"""sed -i '/^\[access\]/a secrets = false' $i; printf '[tls]\nmode = "off"\n' >>$i; ours apply $i --yes""")
+    timer.run(r"""mkdir -p .ssh; printf 'IdentityFile %s\nUserKnownHostsFile %s\n' "$PWD"/lab/{id_ed25519,known_hosts} >.ssh/config""")
+    timer.time("`init --import`", 'HOME=$PWD tool init --import "root@${address[master-1]}"', SSH, rounds=3)
+
+
 def measure(timer: Timer) -> None:
     sizes = timer.size.masters, timer.size.agents
     with booted(timer, *sizes) as lab_rows:
         installation, removal = plain_installation(timer)
+        import_cluster(timer)
     for name, row in lab_rows.items():
         timer.keep(name, row)
     with booted(timer, *sizes):
