@@ -96,7 +96,7 @@ fn full() -> MemoryHost {
 fn everything_is_set_with_its_reason_and_then_nothing_is_left() {
     let (host, desired) = (with(full()), desired("ip_pool_ipip = true"));
     insta::assert_snapshot!(of_system(&apply(&host, &desired)).join("\n"), @r"
-    write the managed block in /etc/hosts (required by host)
+    write the managed block in /etc/hosts (required by host, mesos-dns)
     reload NetworkManager.service (/etc/NetworkManager/conf.d/calico.conf changes)
     set module ip_tables (the kernel module is not loaded)
     set module xt_set (the kernel module is not loaded)
@@ -131,7 +131,7 @@ fn containers_get_no_system_settings() {
     host.hosts.host("a").system.container = true;
     assert_eq!(
         of_system(&apply(&host, &desired)),
-        ["write the managed block in /etc/hosts (required by host)"]
+        ["write the managed block in /etc/hosts (required by host, mesos-dns)"]
     );
     assert!(
         !host
@@ -235,7 +235,7 @@ fn names_are_left_to_dns_where_the_operator_has_one() {
 fn no_unit_restarts_for_what_no_unit_reads() {
     let host = with(full());
     apply(&host, &desired(""));
-    for vars in ["calico_conntrack_max = 2000", "name_resolution = \"dns\"", "selinux_permissive = true"] {
+    for vars in ["calico_conntrack_max = 2000", "host_domain = \"site.org\"", "selinux_permissive = true"] {
         let plan = apply(&host, &desired(vars));
         assert!(plan.changes() > 0, "{vars}");
         let restarted: Vec<_> = plan.restarts().collect();

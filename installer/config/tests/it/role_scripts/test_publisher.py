@@ -264,7 +264,8 @@ class Publishing(unittest.TestCase):
             request = f"GET /master/state.json HTTP/1.1\r\nHost: {host}:5053\r\n\r\n"
             return [program.respond(one, request).decode().partition("\r\n\r\n")[2] for one in (self.publisher, other)]
 
-        self.assertEqual(list(map(json.loads, responses("state-copy-3.invalid"))), [{"leader": f"master@127.0.0.1:{self.options.port}"}] * 2)
+        for response in responses("state-copy-3.invalid"):
+            self.assertEqual(json.loads(response), {"leader": f"master@127.0.0.1:{self.options.port}"})
         # Mesos-DNS would take any JSON from an address for the whole state.
         self.assertRaises(ValueError, json.loads, responses("127.0.0.2")[1])
         self.master.state = {"pid": PID}
