@@ -54,6 +54,9 @@ pub enum Question {
         address: String,
         port: u16,
     },
+    /// A connection that a firewall should reject. Hosts send only a few rejections a second, so silence is expected, and
+    /// the timeout is short.
+    ConnectBriefly { address: String, port: u16 },
     /// An HTTP request. The response contains the headers and the body.
     Http(HttpRequest),
     /// A line sent over TCP. The response is everything that the service returns.
@@ -162,6 +165,7 @@ impl Question {
 
     fn timeout(&self) -> Duration {
         Duration::from_secs(match self {
+            Self::ConnectBriefly { .. } => 1,
             Self::Connect { .. } | Self::Line { .. } | Self::Resolve(_) => 3,
             Self::Http(_) | Self::Datagram { .. } => 10,
             Self::Script(_) => 20,
@@ -174,7 +178,9 @@ impl Question {
     /// treats consecutive tabs as one.
     fn record(&self, id: usize, functions: &mut Functions) -> String {
         let (kind, rest) = match self {
-            Self::Connect { address, port } => ("connect", format!("{address}\t{port}\t-\t-\t-")),
+            Self::Connect { address, port } | Self::ConnectBriefly { address, port } => {
+                ("connect", format!("{address}\t{port}\t-\t-\t-"))
+            }
             Self::Http(request) => {
                 let HttpRequest { address, port, path, tls, .. } = request;
                 let bytes = escaped(&request.bytes());
@@ -285,7 +291,7 @@ impl Question {
     /// For most queries the output decides, because a service can respond and then keep the connection open until the
     /// query times out.
     fn status_takes_precedence(&self) -> bool {
-        matches!(self, Self::Connect { .. } | Self::Resolve(_))
+        matches!(self, Self::Connect { .. } | Self::ConnectBriefly { .. } | Self::Resolve(_))
     }
 }
 

@@ -293,7 +293,7 @@ impl MemoryHost {
                 Some(address) => Answer::Bytes(format!("{address}\n").into_bytes()),
                 None => Answer::Failed { status: 2, said: String::new() },
             },
-            Question::Connect { port, .. } => {
+            Question::Connect { port, .. } | Question::ConnectBriefly { port, .. } => {
                 self.failing_ports.get(port).cloned().unwrap_or(Answer::Bytes(Vec::new()))
             }
             Question::Install(_) => Answer::Bytes(b"Operation aborted.\n".to_vec()),

@@ -44,7 +44,7 @@ fn label(question: &Question) -> String {
         Question::Http(request) => request.path.clone(),
         Question::Line { send, .. } => send.clone(),
         Question::Datagram { .. } => "dns".to_owned(),
-        Question::Connect { .. } => "connect".to_owned(),
+        Question::Connect { .. } | Question::ConnectBriefly { .. } => "connect".to_owned(),
         Question::Script(script) => {
             let words = [
                 "echo served",
@@ -143,7 +143,7 @@ impl World {
     fn through_firewall(&self, from: &str, question: &Question) -> Answer {
         match question {
             Question::Script(script) if script.contains("echo rejected") => text("rejected\n"),
-            Question::Connect { address, port } => {
+            Question::Connect { address, port } | Question::ConnectBriefly { address, port } => {
                 let target =
                     self.cluster.hosts.iter().find(|host| host.address.to_string() == *address).unwrap();
                 let mut ports = self.cluster.filtered_ports(target).into_iter();

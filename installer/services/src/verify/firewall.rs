@@ -35,7 +35,8 @@ impl Probe<'_> {
     fn question(&self) -> Question {
         let (address, port) = (self.target.address.to_string(), self.port);
         match self.caller {
-            Caller::Client | Caller::Stranger => Question::Connect { address, port },
+            Caller::Client => Question::Connect { address, port },
+            Caller::Stranger => Question::ConnectBriefly { address, port },
             Caller::User => Question::Script(format!(
                 "chroot --userspec=65534:65534 / bash -c \
                  'if : 3<>/dev/tcp/{address}/{port}; then echo admitted; else echo rejected; fi' 2>/dev/null"
