@@ -9,6 +9,15 @@ pub(crate) fn holds(lab: &Lab) {
     its_api_listens_where_httplistener_says(lab);
     it_exits_on_a_resolver_with_a_zone_or_a_duplicate(lab);
     it_answers_before_it_knows_any_name(lab);
+    it_finds_a_master_by_name_and_serves_only_addresses(lab);
+}
+
+/// Agents list the masters by name.
+fn it_finds_a_master_by_name_and_serves_only_addresses(lab: &Lab) {
+    for name in ["master.mesos", "master0.mesos"] {
+        let addresses = lab.on("agent-1", &format!("getent ahostsv4 {name} | cut -d ' ' -f 1 | sort -u"));
+        assert_eq!(addresses, lab.address(101), "{name}");
+    }
 }
 
 fn it_refuses_requests_that_accept_only_json(lab: &Lab) {
