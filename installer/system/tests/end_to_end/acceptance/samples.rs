@@ -28,7 +28,7 @@ pub(super) fn launch(lab: &mut Lab) {
         let (agent, script) = connection(lab, from, to);
         assert_eq!(lab.try_on(&agent, &script).0, 124, "the connection from {from} to {to} times out");
     }
-    let balanced = "curl -sSf -H 'Host: web.demo.local' http://agent-1 | grep 'a task in Docker'";
+    let balanced = "curl -sSf -H 'Host: web.lab.local' http://agent-1 | grep 'a task in Docker'";
     lab.eventually_on("master-1", "an answer through marathon-lb", balanced);
 
     // The later steps move all tasks several times, and more of the same kinds would show nothing more.
