@@ -55,8 +55,16 @@ pub(super) fn load(
     // Clusters that share the directory list each other's certificates.
     let is_shared = cluster.shared.iter().any(|shared| matches!(shared.kept, Kept::Certificates));
     let revoked = serials(&kept_list).filter(|_| !is_shared).unwrap_or_default();
-    let mut directory =
-        Directory { settings, now, member_names, copies, drafts, revoked, used: Vec::new(), replaces: false };
+    let mut directory = Directory {
+        settings,
+        now,
+        member_names,
+        copies,
+        drafts,
+        revoked,
+        of_previous_ca: Vec::new(),
+        replaces: false,
+    };
     // Collect the CAs in order of their names. The operator selects the issuing CA by reordering `[tls] authorities`,
     // and that must not change the CA bundle on the hosts.
     let mut all = BTreeMap::new();
@@ -70,6 +78,7 @@ pub(super) fn load(
     let others = if all.len() > 1 { "CA bundle that includes " } else { "" };
     let what = format!("{others}the CA certificate of cluster {}", cluster.name);
     let ca = described(&what, pem, &authority.certificate)?;
+    let mut used = Vec::new();
     for host in &mut cluster.hosts {
         if let Some(pair) = directory.host(host, authority, access)? {
             let what = format!("the certificate of {}", host.name);
@@ -81,10 +90,13 @@ pub(super) fn load(
             if directory.is_only_planned(&serial(&pair.certificate)?) {
                 cluster.drafts.returned_hosts.insert(host.name.clone());
             }
-            directory.used.push(pair.certificate);
+            used.push(pair.certificate);
         }
     }
-    directory.copies.revoke(cluster, (authority, directory.key_path()), &directory.used, now)?;
+    // These deletions come first, so that an interrupted run cannot leave a copy whose key it has replaced.
+    directory.drafts.splice(..0, directory.copies.forget(&directory.of_previous_ca)?);
+    used.append(&mut directory.of_previous_ca);
+    directory.copies.revoke(cluster, (authority, directory.key_path()), &used, now)?;
     let marks = if is_shared { Vec::new() } else { directory.planned_marks(cluster) };
     let new_marks = marks.iter().filter(|mark| !mark.exists());
     records.extend(new_marks.map(|mark| Draft::over(mark, Some(String::new()))));
@@ -184,9 +196,8 @@ struct Directory<'a> {
     drafts: Vec<Draft>,
     /// The serial numbers in the CRL that an earlier run signed.
     revoked: BTreeSet<String>,
-    /// The host certificates that are in use. This includes certificates that this run replaces, because services keep
-    /// using those until they restart.
-    used: Vec<X509>,
+    /// The certificates that this run replaces because another CA has issued them.
+    of_previous_ca: Vec<X509>,
     /// Whether one of the drafts replaces a certificate.
     replaces: bool,
 }
@@ -307,8 +318,7 @@ impl Directory<'_> {
                 if let Some(old) = &old
                     && !is_of(old, authority)?
                 {
-                    self.drafts.push(self.copies.forget(&old.certificate)?);
-                    self.used.push(old.certificate.clone());
+                    self.of_previous_ca.push(old.certificate.clone());
                 }
                 self.replaces |= pem.exists();
                 // A renewal keeps the key, so that other copies of the directory can take the certificate from the host.

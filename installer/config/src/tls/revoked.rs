@@ -66,10 +66,17 @@ impl Copies {
         Ok(if path.exists() { None } else { Some(Draft::over(&path, Some(to_pem(certificate)?))) })
     }
 
-    /// Returns a pending deletion of the stored copy of a certificate. Without that copy, the certificate is never
-    /// revoked and stays valid until it expires.
-    pub(super) fn forget(&self, certificate: &X509Ref) -> Result<Draft, TlsError> {
-        Ok(Draft::over(&self.path(certificate)?, None))
+    /// Returns pending deletions of the stored copies of these certificates, and of all others for their keys. Without
+    /// a copy, a certificate is never revoked and stays valid until it expires.
+    pub(super) fn forget(&self, certificates: &[X509]) -> Result<Vec<Draft>, TlsError> {
+        let keys = certificates.iter().map(key_of).collect::<Result<BTreeSet<_>, _>>()?;
+        let mut drafts = Vec::new();
+        for copy in if keys.is_empty() { Vec::new() } else { self.all()? } {
+            if keys.contains(&key_of(&copy)?) {
+                drafts.push(Draft::over(&self.path(&copy)?, None));
+            }
+        }
+        Ok(drafts)
     }
 
     /// The empty file that marks a revocation as planned.
@@ -87,14 +94,13 @@ impl Copies {
         now: Timestamp,
     ) -> Result<(), TlsError> {
         let failed = || TlsError::library("cannot create the certificate revocation list");
-        let key_of = |certificate: &X509| certificate.public_key()?.public_key_to_der();
         // A renewal keeps the key, so all certificates of a key stay valid while it is in use, and are revoked together.
-        let keys = used.iter().map(key_of).collect::<Result<BTreeSet<_>, _>>().map_err(failed())?;
+        let keys = used.iter().map(key_of).collect::<Result<BTreeSet<_>, _>>()?;
         let used = used.iter().map(|used| serial(used)).collect::<Result<BTreeSet<String>, _>>()?;
         let mut revoked = Vec::new();
         for certificate in self.all()? {
             let is_over = certificate::end(&certificate).map_err(failed())? <= now;
-            if !is_over && !keys.contains(&key_of(&certificate).map_err(failed())?) {
+            if !is_over && !keys.contains(&key_of(&certificate)?) {
                 revoked.push(certificate);
             }
         }
@@ -144,6 +150,11 @@ pub(super) fn serials(file: &[u8]) -> Option<BTreeSet<String>> {
     let list = is_plain.then(|| X509Crl::from_pem(file).ok())??;
     let numbers = list.get_revoked().into_iter().flatten().map(|entry| entry.serial_number().to_bn());
     numbers.map(|number| Some(number.ok()?.to_hex_str().ok()?.to_string())).collect()
+}
+
+fn key_of(certificate: &X509) -> Result<Vec<u8>, TlsError> {
+    let key = certificate.public_key().and_then(|key| key.public_key_to_der());
+    key.map_err(TlsError::library("cannot read a certificate"))
 }
 
 pub(super) fn serial(certificate: &X509Ref) -> Result<String, TlsError> {

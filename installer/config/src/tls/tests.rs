@@ -155,6 +155,17 @@ fn by_default_each_run_leaves_certificates_for_five_years() {
 }
 
 #[test]
+fn a_new_ca_after_a_renewal_leaves_nothing_for_the_next_run_to_revoke() {
+    let (mut bench, time) = (Bench::new(GENERATE), later(21 * 24));
+    bench.issue(now());
+    bench.issue(time);
+    bench.tls = format!("{GENERATE}\nauthorities = [\"ca_2\", \"ca\"]");
+    for run in 1..=2 {
+        assert!(bench.issue(time).revoked_hosts.is_empty(), "run {run}");
+    }
+}
+
+#[test]
 fn a_replaced_key_is_revoked_with_the_certificate_from_before_its_renewal() {
     let (bench, time) = (Bench::new(GENERATE), later(21 * 24));
     bench.issue(now());
