@@ -5,7 +5,6 @@ import concurrent.futures
 import contextlib
 import dataclasses
 import json
-import os
 import pathlib
 import shutil
 import sys
