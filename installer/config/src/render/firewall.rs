@@ -1,6 +1,6 @@
 //! Renders the nftables table. Its rules refer to one address set for each role, so they do not grow with the cluster.
-//! The script `cluster-firewall/control` fills the sets and shortens their names to the kernel's limit. It also replaces
-//! the lines `admit …` with user IDs, and fills the chain `executors`.
+//! The script `cluster-firewall/control` replaces the lines `set … of ROLE` with the role's addresses and the lines
+//! `admit …` with user IDs, and fills the chain `executors`.
 //!
 //! `accept` only ends this table's chain: firewalld, Felix and Docker still see the packet.
 
@@ -19,6 +19,20 @@ const REJECT: &str = "reject with icmpx type admin-prohibited";
 /// Older versions of nft do not accept `icmpx` in a rule that matches an IPv4 address.
 const REJECT_IPV4: &str = "reject with icmp type admin-prohibited";
 const ESTABLISHED: &str = "ct state established,related accept";
+/// The limit of Enterprise Linux 7's kernel.
+const LONGEST_SET_NAME: usize = 15;
+
+/// The roles that have an address set in a table.
+struct Sets<'a>(BTreeSet<&'a str>);
+
+impl Sets<'_> {
+    /// Roles that begin alike are numbered, which keeps their shortened names distinct.
+    fn name(&self, role: &str) -> String {
+        let start = role.get(..10).unwrap_or(role);
+        let number = self.0.range(start..=role).count();
+        format!("{:.LONGEST_SET_NAME$}", format!("r{number}_{role}"))
+    }
+}
 
 /// Adds the rules and the addresses to all hosts with the firewall. Equal files are shared.
 pub(super) fn add_files(cluster: &Cluster, desired: &mut [DesiredHost]) {
@@ -65,27 +79,28 @@ fn table(cluster: &Cluster, host: &ClusterHost, all: &[FilteredPort<'_>]) -> Str
     own.sort_by_key(|port| (port.ports, port.protocol));
     let mut sets: BTreeSet<&str> = own.iter().flat_map(|port| &port.roles).copied().collect();
     sets.extend(own.iter().filter(|port| port.binds_one_address).map(|port| port.role.name.as_str()));
+    let closed = all.iter().filter(|port| !port.admits_remote_tasks);
+    sets.extend(closed.clone().map(|port| port.role.name.as_str()));
+    let sets = Sets(sets);
+
     let runs_tasks = cluster.roles_of(host).any(|role| role.runs_tasks());
     let to_executors = || runs_tasks.then(|| "goto executors".to_owned());
     let mut chains = if runs_tasks { chain("executors", Vec::new()) } else { String::new() };
-    let closed = own.iter().filter(|port| !port.admits_local_tasks);
-    chains += &chain("local_tasks", closed.map(rejection).chain(to_executors()).collect());
-    chains += &chain("input", input(host, &own).into_iter().chain(to_executors()).collect());
+    let rejections = own.iter().filter(|port| !port.admits_local_tasks).map(|port| rejection(port, &sets));
+    chains += &chain("local_tasks", rejections.chain(to_executors()).collect());
+    chains += &chain("input", input(host, &own, &sets).into_iter().chain(to_executors()).collect());
 
-    let closed = all.iter().filter(|port| !port.admits_remote_tasks);
-    sets.extend(closed.clone().map(|port| port.role.name.as_str()));
     let mut users = admitted_users(cluster, host, &own, all);
     users.extend(own.iter().filter(|port| port.is_private()).flat_map(|port| to_own_host(host, port)));
     users.push("oifname \"lo\" accept".to_owned());
-    users.extend(outbound(host, closed.clone()));
+    users.extend(outbound(host, closed.clone(), &sets));
     chains += &chain("local_users", users);
     if runs_tasks {
-        chains += &chain("forward", [hook("forward"), outbound(host, closed)].concat());
+        chains += &chain("forward", [hook("forward"), outbound(host, closed, &sets)].concat());
     }
     chains +=
         &chain("output", [hook("output"), vec!["meta skuid != 0 goto local_users".to_owned()]].concat());
-    let sets: Vec<_> =
-        sets.iter().map(|role| format!("    set role_{role} {{ type ipv4_addr; }}\n")).collect();
+    let sets: Vec<_> = sets.0.iter().map(|role| format!("    set {} of {role}\n", sets.name(role))).collect();
     format!(
         "# Written by calico-mesos-install: change the inventory, not this file.\n\
          # The sets are filled from {ADDRESSES_FILE}.\n\
@@ -94,7 +109,7 @@ fn table(cluster: &Cluster, host: &ClusterHost, all: &[FilteredPort<'_>]) -> Str
     )
 }
 
-fn input(host: &ClusterHost, own: &[FilteredPort<'_>]) -> Vec<String> {
+fn input(host: &ClusterHost, own: &[FilteredPort<'_>], sets: &Sets<'_>) -> Vec<String> {
     let mut rules = hook("input");
     rules.push("iifname \"lo\" accept".to_owned());
     // Tasks leave the chain here, so a forged source address gains them nothing.
@@ -102,9 +117,9 @@ fn input(host: &ClusterHost, own: &[FilteredPort<'_>]) -> Vec<String> {
     rules.extend(has_nat(host).then(|| format!("ip saddr {} accept", host.address)));
     for port in own {
         let networks = (!port.networks.is_empty()).then(|| format!("{{ {} }}", commas(&port.networks)));
-        let sources = port.roles.iter().map(|role| format!("@role_{role}")).chain(networks);
+        let sources = port.roles.iter().map(|role| format!("@{}", sets.name(role))).chain(networks);
         rules.extend(sources.map(|source| format!("{} ip saddr {source} accept", matching(port))));
-        rules.push(rejection(port));
+        rules.push(rejection(port, sets));
     }
     rules
 }
@@ -152,18 +167,22 @@ fn task_interfaces(host: &ClusterHost) -> Vec<&str> {
     names
 }
 
-fn rejection(port: &FilteredPort<'_>) -> String {
+fn rejection(port: &FilteredPort<'_>, sets: &Sets<'_>) -> String {
     match port.binds_one_address {
         // The role's set stands for the host's own address, so that hosts can share the rules.
-        true => format!("ip daddr @role_{} {} {REJECT_IPV4}", port.role.name, matching(port)),
+        true => format!("ip daddr @{} {} {REJECT_IPV4}", sets.name(port.role.name.as_str()), matching(port)),
         false => format!("{} {REJECT}", matching(port)),
     }
 }
 
 /// Rejects connections to `ports` on the other hosts, which would take them for this host's own.
-fn outbound<'a>(host: &ClusterHost, ports: impl Iterator<Item = &'a FilteredPort<'a>>) -> Vec<String> {
+fn outbound<'a>(
+    host: &ClusterHost,
+    ports: impl Iterator<Item = &'a FilteredPort<'a>>,
+    sets: &Sets<'_>,
+) -> Vec<String> {
     let rule = |port: &FilteredPort<'_>| {
-        format!("ip daddr @role_{} {} {}", port.role.name, matching(port), refusal(port))
+        format!("ip daddr @{} {} {}", sets.name(port.role.name.as_str()), matching(port), refusal(port))
     };
     let own = has_nat(host).then(|| format!("ip daddr {} accept", host.address));
     own.into_iter().chain(ports.map(rule)).collect()
@@ -185,4 +204,17 @@ fn matching(port: &FilteredPort<'_>) -> String {
 fn chain(name: &str, rules: Vec<String>) -> String {
     let rules: Vec<_> = rules.into_iter().map(|rule| format!("        {rule}\n")).collect();
     format!("\n    chain {name} {{\n{}    }}\n", rules.concat())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shortened_names_are_distinct() {
+        let roles = ["etcd", "etcd-client", "site-storage-a", "site-storage-b"];
+        let sets = Sets(roles.into());
+        let names = ["r1_etcd", "r1_etcd-client", "r1_site-storage", "r2_site-storage"];
+        assert_eq!(roles.map(|role| sets.name(role)), names);
+    }
 }

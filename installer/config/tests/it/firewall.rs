@@ -50,13 +50,13 @@ fn additional_clients_get_only_their_port() {
             .collect()
     };
     let (before, after) = (hosts(1, ""), hosts(1, more));
-    let admitted = ["@role_mesos-agent", "{ 10.5.0.0/24 }"]
+    let admitted = ["@r1_mesos-agent", "{ 10.5.0.0/24 }"]
         .map(|source| format!("tcp dport 8080 ip saddr {source} accept"));
     assert_eq!(only_in(&after, &before, 0), admitted);
     assert_eq!(only_in(&after, &before, 1), ["tcp dport 179 ip saddr { 10.9.0.1/32 } accept"]);
     assert_eq!(
         only_in(&before, &after, 1),
-        ["ip daddr @role_marathon tcp dport 8080 reject with tcp reset"; 2]
+        ["ip daddr @r1_marathon tcp dport 8080 reject with tcp reset"; 2]
     );
     assert!(after[0].system.contains(&"port 8080/tcp for 10.5.0.0/24".parse().unwrap()));
 }
