@@ -446,9 +446,9 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     },
     BuiltIn {
         name: "undo",
-        about: "a rollback switches neither TLS nor credentials on or off, and leaves the masters with no later \
-             user or role of Marathon",
-        looks_at: "the files and settings in the run record, compared with the host's receipt",
+        about: "a rollback switches neither TLS nor credentials on or off, leaves the masters with no later \
+             user or role of Marathon, and cuts off no host that was added later",
+        looks_at: "the files and settings in the run record, compared with the host's receipt and `/etc/hosts`",
         why: "etcd, ZooKeeper and the masters keep state that the earlier files alone do not undo",
         remedy: "restore the setting in the inventory, and run `apply`",
         level: Level::Failed,

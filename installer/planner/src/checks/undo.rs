@@ -1,12 +1,17 @@
-//! Refuses a rollback whose files would not match what the services have stored.
+//! Refuses a rollback whose files would not match what the services have stored, or the hosts that run now.
 //!
 //! A run record holds no scripts, so a rollback has only the guards and settings of the current inventory. They cannot
 //! undo what only the earlier inventory describes. `apply` of that inventory can.
 
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
 use super::{Input, Problem, Subject, at};
+use config::desired::BlockText;
 use config::receipt::Receipt;
 use facts::finding::Level;
 use model::UnitName;
+use model::diagnostic::few;
 
 /// A protection that services keep access rules for, and that only `apply` switches.
 struct Protection {
@@ -50,7 +55,38 @@ pub(super) fn irreversible(input: &Input<'_>) -> Vec<Problem> {
         problems.extend(PROTECTIONS.iter().filter_map(|protection| protection.switched(subject, receipt)));
         problems.extend(kept_registration(subject, receipt));
     }
+    problems.extend(input.hosts.iter().find_map(|subject| forgotten_hosts(input, subject)));
     problems
+}
+
+/// Reports hosts that joined after the run. They would keep running, but lose their lines in this host's `/etc/hosts`.
+fn forgotten_hosts(input: &Input<'_>, subject: &Subject<'_>) -> Option<Problem> {
+    let addresses = |block: &BlockText| -> BTreeSet<IpAddr> {
+        block.joined().lines().filter_map(|line| line.split(' ').next()?.parse().ok()).collect()
+    };
+    let now = at(&subject.facts.blocks, "/etc/hosts")?;
+    let then = &at(&subject.desired.blocks, "/etc/hosts").filter(|then| then.content != *now)?.content;
+    let (now, then) = (addresses(now), addresses(then));
+    // A block that lacks the host itself is from a run in which DNS had the names.
+    then.get(&subject.host.address)?;
+    let mut lost = &now - &then;
+    for unused in
+        input.hosts.iter().filter(|it| it.facts.receipt.as_ref().is_none_or(|it| it.units.is_empty()))
+    {
+        lost.remove(&unused.host.address);
+    }
+    let later = input.cluster.hosts.iter().filter(|host| lost.contains(&host.address));
+    let names = Vec::from_iter(later.map(|host| &host.name));
+    (!names.is_empty()).then(|| {
+        subject.problem(
+            Level::Failed,
+            format!(
+                "that run did not include {}: the other hosts would forget the name and address",
+                few(names)
+            ),
+            "Undo the change in the inventory, and run `apply`. To remove a host, give it `roles = []`.",
+        )
+    })
 }
 
 impl Protection {

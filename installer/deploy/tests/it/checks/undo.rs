@@ -69,6 +69,27 @@ fn a_rollback_may_return_to_accepted_credentials_and_remove_an_agent() {
 }
 
 #[test]
+fn a_rollback_keeps_the_name_of_a_later_host_that_is_in_use() {
+    let operator = Operator::new();
+    let second = "'agent'] }, { name = 'a2', address = '10.0.0.12', roles = ['agent'";
+    let rollback = |keys: &str| {
+        let grown = || operator.run_of(0, inventory(BOTH, second)).saved();
+        let (earlier, mut rollback) = (run(&operator, keys), grown().after(&grown()));
+        for (desired, then) in rollback.desired.iter_mut().zip(earlier.desired) {
+            let now = std::mem::replace(&mut desired.blocks, then.blocks);
+            let facts = rollback.facts.get_mut(desired.host.as_str()).unwrap();
+            facts.blocks = now.into_iter().map(|(path, block)| (path, block.content)).collect();
+        }
+        rollback
+    };
+    let mut cut_off = rollback(BOTH);
+    assert_eq!(refusals(&cut_off), ["m1: that run did not include a2"]);
+    cut_off.facts("a2").receipt = None;
+    assert_eq!(refusals(&cut_off), [""; 0], "the run that added it failed");
+    assert_eq!(refusals(&rollback("vars.name_resolution = 'dns'")), [""; 0]);
+}
+
+#[test]
 fn the_masters_get_the_earlier_user_and_role_or_the_rollback_is_refused() {
     let operator = Operator::new();
     let with = |user: &str, role: &str| {
