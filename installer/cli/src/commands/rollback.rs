@@ -76,6 +76,7 @@ fn mission(prepared: &Prepared, run: &mut Run<'_>, to: Option<&str>) -> Result<R
             commas(&later.hosts),
         );
     }
+    eprintln!("returning to the packages and files of run {}; data is not reverted", rollback.run);
     for host in rollback.absent() {
         eprintln!("{host}: has no record of run {} and is left unchanged", rollback.run);
     }

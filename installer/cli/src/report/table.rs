@@ -1,5 +1,6 @@
 //! Tables of hosts, services, runs and apps.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use super::screen::{Paint as _, indented, own, screen};
@@ -95,14 +96,16 @@ pub fn show_paragraphs<'a>(
 
 /// Formats a table of the earlier runs that `rollback` can return the hosts to, oldest first.
 pub fn show_earlier_runs(runs: &[EarlierRun]) -> String {
-    let mut table = table(["run", "hosts", "packages"]);
+    let mut table = table(["run", "hosts", "changed packages"]);
+    let mut latest = BTreeMap::new();
     for run in runs {
         let name = match run {
             EarlierRun { name, current: true, .. } => format!("{name} (current)"),
             EarlierRun { name, counts: false, .. } => format!("{name} (ignored without --to)"),
             EarlierRun { name, .. } => name.to_string(),
         };
-        table.add_row([name, names(run.hosts.iter().map(HostName::as_str)), commas(&run.packages)]);
+        let changed = run.packages.iter().filter(|it| latest.insert(it.split(' ').next(), *it) != Some(it));
+        table.add_row([name, names(run.hosts.iter().map(HostName::as_str)), commas(changed)]);
     }
     let closed =
         |run: &EarlierRun| Some(format!("cannot roll back to {}: {}\n", run.name, run.cause.as_ref()?));
@@ -310,6 +313,26 @@ mod tests {
         assert_eq!(
             [shown("inactive", false), shown("failed", false), shown("inactive", true)],
             [0, 200, 300]
+        );
+    }
+
+    #[test]
+    fn earlier_runs_list_only_the_packages_that_changed() {
+        let run = |version: &str| EarlierRun {
+            name: "1".parse().unwrap(),
+            hosts: Vec::new(),
+            packages: vec!["etcd 3".to_owned(), format!("mesos {version}")],
+            current: false,
+            counts: true,
+            error: None,
+            help: None,
+            cause: None,
+        };
+        let shown = show_earlier_runs(&["1", "2", "2", "1"].map(run));
+        assert_eq!(
+            ["etcd 3", "mesos 1", "mesos 2"].map(|it| shown.matches(it).count()),
+            [1, 2, 1],
+            "{shown}"
         );
     }
 
