@@ -129,6 +129,7 @@ fn instead(key: &str) -> &'static str {
         "portMappings" => {
             "move it into `container.docker`, beside \"network\": \"BRIDGE\"; a task with its own address needs none"
         }
+        "memory" => "use `mem`",
         "volumes" => "move it into `container`",
         "taskKillGracePeriodSeconds" => {
             "remove it; for Docker tasks, set `docker_stop_timeout` in `mesos_agent_flags`"

@@ -34,6 +34,7 @@ impl Unfinished {
         let (file, temporary) =
             match rustix::fs::open(directory(path).as_str(), flags, Mode::RUSR | Mode::WUSR) {
                 Ok(file) => (file.into(), None),
+                Err(missing @ rustix::io::Errno::NOENT) => return Err(missing.into()),
                 Err(_) => {
                     // Keep only the error kind: the message would contain the temporary path, which means nothing to
                     // the operator.

@@ -78,7 +78,7 @@ impl Explain for Flaw {
             ),
             Self::NoBackup => error.with_help(
                 "Pass a file written by `backup`. If it is compressed or encrypted, decompress or decrypt \
-                 it first.",
+                 it first. A saved volume needs `apps load`.",
             ),
             Self::Cut => error.with_help("Copy it again, or use another backup."),
             Self::Altered(..) => error.with_help("Copy it again, or use another backup."),

@@ -127,6 +127,9 @@ fn entries(mut rest: Section) -> Result<BTreeMap<String, Section>, Flaw> {
     if rest.size() < BLOCK {
         return Err(Flaw::Cut);
     }
+    if !entries.contains_key(MANIFEST) {
+        return Err(Flaw::NoBackup);
+    }
     if rest.size() > BLOCK && !rest.size().is_multiple_of(BLOCK) {
         return Err(altered("unexpected data after the end of the archive"));
     }

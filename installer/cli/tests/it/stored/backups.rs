@@ -120,4 +120,9 @@ fn a_later_backup_and_that_of_another_cluster_are_refused() {
     later.append_path_with_name(directory.path("backup.json"), "backup.json").unwrap();
     later.finish().unwrap();
     assert_later(&restore(4, "later"));
+
+    let mut volume = tar::Builder::new(Vec::new());
+    volume.append_path_with_name(directory.path("backup.json"), "rows").unwrap();
+    fs_err::write(directory.path("volume"), [volume.into_inner().unwrap(), "{}".into()].concat()).unwrap();
+    assert!(restore(4, "volume").contains("A saved volume needs `apps load`"));
 }
