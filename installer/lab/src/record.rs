@@ -191,7 +191,7 @@ mod tests {
     /// Commit d61056f needs no fixture, because it wrote the same format as the first release.
     #[test]
     fn the_records_of_releases_open_whole() {
-        for release in ["3458756", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"] {
+        for release in ["3458756", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"] {
             let path = Utf8Path::new(env!("CARGO_MANIFEST_DIR"))
                 .join(format!("../cli/tests/stored/{release}/lab.json"));
             let mut written: serde_json::Value =

@@ -183,29 +183,15 @@ mod tests {
     fn plans_of_earlier_releases_are_compared_and_later_ones_refused() {
         let (mut inventory, _) = planned();
         "lab".clone_into(&mut inventory.name);
-        let [first, second, third, fourth, fifth, sixth, seventh, eighth, ninth] = [
-            &include_bytes!("../../tests/stored/3458756/saved-plan.json")[..],
-            include_bytes!("../../tests/stored/d61056f/saved-plan.json"),
-            include_bytes!("../../tests/stored/0.2.0/saved-plan.json"),
-            include_bytes!("../../tests/stored/0.3.0/saved-plan.json"),
-            include_bytes!("../../tests/stored/0.4.0/saved-plan.json"),
-            include_bytes!("../../tests/stored/0.5.0/saved-plan.json"),
-            include_bytes!("../../tests/stored/0.6.0/saved-plan.json"),
-            include_bytes!("../../tests/stored/0.7.0/saved-plan.json"),
-            include_bytes!("../../tests/stored/0.8.0/saved-plan.json"),
-        ]
-        .map(|text| parse("plan.json".into(), text).unwrap());
-        assert_eq!(third.hosts[0].steps.len(), 3);
-        for (saved, steps) in [
-            (fourth, [3, 1, 0]),
-            (fifth, [3, 1, 0]),
-            (sixth, [3, 4, 3]),
-            (seventh, [3, 4, 3]),
-            (eighth, [3, 4, 3]),
-            (ninth, [3, 4, 3]),
-        ] {
-            assert_eq!(saved.hosts.iter().map(|host| host.steps.len()).collect::<Vec<_>>(), steps);
-        }
+        let stored = |release: &str| {
+            let text = fs_err::read(format!("tests/stored/{release}/saved-plan.json")).unwrap();
+            parse("plan.json".into(), &text).unwrap()
+        };
+        let steps = |release| Vec::from_iter(stored(release).hosts.iter().map(|host| host.steps.len()));
+        assert_eq!(steps("0.2.0")[0], 3);
+        assert_eq!(["0.3.0", "0.4.0"].map(steps), [[3, 1, 0]; 2]);
+        assert_eq!(["0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"].map(steps), [[3, 4, 3]; 5]);
+        let [first, second] = ["3458756", "d61056f"].map(stored);
         for (saved, other) in [(&first, &second), (&second, &first)] {
             assert!(same(saved, &inventory, &saved.hosts.iter().collect::<Vec<_>>()).is_ok());
             let refusal = same(saved, &inventory, &other.hosts.iter().collect::<Vec<_>>()).unwrap_err();

@@ -15,8 +15,8 @@ use model::diagnostic::Explain as _;
 use serde_json::Value as Json;
 
 /// The folders of the releases' files. The two of version 0.1.0 are named by their commits.
-const RELEASES: [&str; 9] =
-    ["3458756", "d61056f", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"];
+const RELEASES: [&str; 10] =
+    ["3458756", "d61056f", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"];
 
 fn path(release: &str, name: &str) -> Utf8PathBuf {
     [env!("CARGO_MANIFEST_DIR"), "tests/stored", release, name].iter().collect()
