@@ -137,6 +137,15 @@ mod tests {
     }
 
     #[test]
+    fn the_last_line_of_a_certificate_is_no_generated_secret() {
+        let (redactor, line) =
+            (Redactor::of(Vec::new()), "zIR+WK1sTX3cAtVcqPXy1ZyH78gqHnH0W2v1N8kb9YJLFFH/qQ==");
+        let end = format!("{line}\n-----END CERTIFICATE-----");
+        assert_eq!(redactor.redact(&end), end);
+        assert_eq!(redactor.redact(line), "zIR+[redacted]/qQ==");
+    }
+
+    #[test]
     fn unknown_secrets_are_removed_by_their_form() {
         assert_eq!(PATTERNS.len(), FORMS.len());
         let [begin, end] = ["BEGIN", "END"].map(|word| format!("-----{word} EC PRIVATE KEY-----"));

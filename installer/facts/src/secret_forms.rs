@@ -50,8 +50,10 @@ static NAME: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new("^([A-Z]?[a-z
 
 /// Matches a word that is at least as long as a generated secret. A whole base64 line of a certificate is matched as
 /// one word, so that no part of the line is mistaken for a generated secret.
-static LONG_WORD: LazyLock<Option<Regex>> =
-    LazyLock::new(|| Regex::new(&format!("(?m)^[A-Za-z0-9+/]{{64}}$|[A-Za-z0-9_-]{{{GENERATED},}}")).ok());
+static LONG_WORD: LazyLock<Option<Regex>> = LazyLock::new(|| {
+    let certificate_line = r"^[A-Za-z0-9+/]{64}$|^[A-Za-z0-9+/]+=*\n-----END CERTIFICATE-----";
+    Regex::new(&format!("(?m){certificate_line}|[A-Za-z0-9_-]{{{GENERATED},}}")).ok()
+});
 
 /// Matches an assignment to a secret's name inside a value, as in JSON or Java's options.
 static EMBEDDED: LazyLock<Option<Regex>> =
