@@ -3,11 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use model::HostName;
+
 use super::change::Change;
 use super::group::{Group, Kind, Tag};
 use super::party::Site;
 use super::profile::{Policy, Profile};
 use super::program::Program;
+use super::rule::{Rule, Side};
 use super::stored::Stored;
 
 /// The task groups that earlier runs have declared. Each maps to the Calico profile that the group had before the tool
@@ -39,6 +42,17 @@ impl DesiredPolicy {
     /// Returns a copy that rolls back to `policy`, the policy of an earlier run.
     pub fn returning_to(&self, policy: Policy) -> Self {
         Self { policy, is_rollback: true, ..self.clone() }
+    }
+
+    /// The hosts that a group's rules select in the cluster's current policy (`stored`), but not in this one.
+    pub fn dropped_hosts(&self, stored: &Stored) -> BTreeSet<&HostName> {
+        let selected = |profile: &Profile| -> BTreeSet<&HostName> {
+            let cidrs = profile.all_rules().flat_map(Rule::sides).filter_map(Side::ipv4);
+            cidrs.flat_map(|cidr| self.site.hosts_of(cidr)).collect()
+        };
+        let dropped =
+            |(group, wanted)| Some(&selected(stored.policy.profiles.get(group)?) - &selected(wanted));
+        self.policy.profiles.iter().filter_map(dropped).flatten().collect()
     }
 
     /// The groups that earlier runs declared and this run does not.

@@ -124,15 +124,20 @@ impl Site {
         if cidr.prefix_len() == 0 {
             return ELSEWHERE.to_owned();
         }
+        match self.hosts_of(cidr).as_slice() {
+            [] => cidr.to_string(),
+            [one] => one.to_string(),
+            [one, other] => format!("{one},{other}"),
+            [first, .., last] => format!("{first}…{last}"),
+        }
+    }
+
+    /// The hosts in a CIDR that contains nothing else, such as one from a `hosts` selector. Empty for any other CIDR.
+    pub(super) fn hosts_of(&self, cidr: Ipv4Net) -> Vec<&HostName> {
         let hosts: Vec<&HostName> =
             self.hosts.range(cidr.network()..=cidr.broadcast()).map(|(_, host)| &host.name).collect();
-        let has_only_hosts = hosts.len() == 1 << (cidr.max_prefix_len() - cidr.prefix_len());
-        match hosts.as_slice() {
-            [one] if has_only_hosts => one.to_string(),
-            [one, other] if has_only_hosts => format!("{one},{other}"),
-            [first, .., last] if has_only_hosts => format!("{first}…{last}"),
-            _ => cidr.to_string(),
-        }
+        let size = 1_u64 << (cidr.max_prefix_len() - cidr.prefix_len());
+        if hosts.len() as u64 == size { hosts } else { Vec::new() }
     }
 }
 

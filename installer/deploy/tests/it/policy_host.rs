@@ -58,6 +58,13 @@ impl Site {
         }
         Ok(done)
     }
+
+    fn rollback(&self) -> Result<Done, RunError> {
+        self.bench.run(&self.desired, |run| {
+            let histories = run.histories().unwrap();
+            Rollback::new(&histories, &earlier_runs(&histories, |_, _| true), None, None).unwrap()
+        })
+    }
 }
 
 fn steps(done: &Done) -> Vec<&str> {
@@ -103,12 +110,36 @@ fn a_rollback_returns_to_the_rules_that_another_agent_has_applied() {
     let before = site.bench.hosts.host("a1").profiles.clone();
     site.declare("netgroups.web.inbound = ['allow udp']");
     site.apply(ALL).unwrap();
-    let done = site.bench.run(&site.desired, |run| {
-        let histories = run.histories().unwrap();
-        Rollback::new(&histories, &earlier_runs(&histories, |_, _| true), None, None).unwrap()
-    });
-    assert_eq!(steps(&done.unwrap()), ["a1: set the rules of netgroup web"]);
+    assert_eq!(steps(&site.rollback().unwrap()), ["a1: set the rules of netgroup web"]);
     assert_eq!(site.bench.hosts.host("a1").profiles, before);
+}
+
+#[test]
+fn a_rollback_keeps_a_later_host_in_the_rules() {
+    // The hosts have no names in /etc/hosts, as with `name_resolution = 'dns'`.
+    let grown = |earlier: &str, later: &str| {
+        let (bench, desired) = Bench::installed(HOSTS);
+        let mut site = Site { bench, desired };
+        site.declare(&format!("netgroups.web.inbound = ['{earlier}']"));
+        site.apply(&["m1", "a1"]).unwrap();
+        site.declare(&format!("netgroups.web.inbound = ['{later}']"));
+        site.apply(ALL).unwrap();
+        site.bench.skip.remove("undo");
+        site
+    };
+    let site = grown("allow from hosts a1", "allow from hosts @agent");
+    let Err(RunError::Whole(refusals)) = site.rollback() else { panic!("it was not refused") };
+    assert!(refusals[0].seen.starts_with("that run did not include a2:"), "{refusals:#?}");
+    site.bench.hosts.host("a2").receipt.as_mut().unwrap().units.clear();
+    assert!(site.rollback().unwrap().all_well(), "a2 has no services");
+
+    for (earlier, later) in [
+        ("allow tcp from hosts @agent", "allow udp from hosts @agent"),
+        ("allow from hosts a2", "allow from hosts @agent"),
+        ("allow from hosts a1", "allow from cidr 10.0.0.0/8"),
+    ] {
+        assert!(grown(earlier, later).rollback().unwrap().all_well(), "{later}");
+    }
 }
 
 #[test]

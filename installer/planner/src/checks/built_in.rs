@@ -448,7 +448,8 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         name: "undo",
         about: "a rollback switches neither TLS nor credentials on or off, leaves the masters with no later \
              user or role of Marathon, and cuts off no host that was added later",
-        looks_at: "the files and settings in the run record, compared with the host's receipt and `/etc/hosts`",
+        looks_at: "the files and settings in the run record, compared with the host's receipt, \
+             `/etc/hosts` and the network policy",
         why: "etcd, ZooKeeper and the masters keep state that the earlier files alone do not undo",
         remedy: "restore the setting in the inventory, and run `apply`",
         level: Level::Failed,
@@ -711,6 +712,7 @@ pub(super) const PARTS: &[Part] = &[
         judge: Judge::Facts(|input| requirements::of_check(&input.changing(), "task-user")),
     },
     Part { check: "tls-revocation", commands: &[Rollback], judge: Judge::Facts(tls::revived_by_record) },
+    Part { check: "undo", commands: &[Rollback], judge: Judge::Facts(undo::later_hosts) },
     Part { check: "old-secrets", commands: &[Rollback], judge: Judge::Facts(secrets::old_in_record) },
     Part {
         check: "tls-revocation",

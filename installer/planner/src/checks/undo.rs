@@ -10,8 +10,8 @@ use super::{Input, Problem, Subject, at};
 use config::desired::BlockText;
 use config::receipt::Receipt;
 use facts::finding::Level;
-use model::UnitName;
 use model::diagnostic::few;
+use model::{HostName, UnitName};
 
 /// A protection that services keep access rules for, and that only `apply` switches.
 struct Protection {
@@ -55,12 +55,38 @@ pub(super) fn irreversible(input: &Input<'_>) -> Vec<Problem> {
         problems.extend(PROTECTIONS.iter().filter_map(|protection| protection.switched(subject, receipt)));
         problems.extend(kept_registration(subject, receipt));
     }
-    problems.extend(input.hosts.iter().find_map(|subject| forgotten_hosts(input, subject)));
     problems
 }
 
-/// Reports hosts that joined after the run. They would keep running, but lose their lines in this host's `/etc/hosts`.
-fn forgotten_hosts(input: &Input<'_>, subject: &Subject<'_>) -> Option<Problem> {
+/// Reports hosts that joined after the run. They would keep running, but be dropped from `/etc/hosts` or from the network
+/// policy. `input` must include the hosts that the rollback leaves unchanged.
+pub(super) fn later_hosts(input: &Input<'_>) -> Vec<Problem> {
+    Vec::from_iter(input.changing().hosts.iter().find_map(|subject| dropped_by(input, subject)))
+}
+
+fn dropped_by(input: &Input<'_>, subject: &Subject<'_>) -> Option<Problem> {
+    let mut lost = unnamed_hosts(input, subject).unwrap_or_default();
+    if let (Some(policy), Ok(stored)) = (&subject.desired.policy, subject.facts.stored_policy()) {
+        // Rules also drop hosts on purpose. Only one without a record of the run has no packages to return to.
+        let is_later = |host: &&HostName| input.subject(host).is_some_and(|it| it.packages.is_none());
+        lost.extend(policy.dropped_hosts(stored).into_iter().filter(is_later));
+    }
+    let is_unused = |it: &Subject<'_>| it.facts.receipt.as_ref().is_none_or(|it| it.units.is_empty());
+    lost.retain(|host| !input.subject(host).is_some_and(is_unused));
+    (!lost.is_empty()).then(|| {
+        subject.problem(
+            Level::Failed,
+            format!(
+                "that run did not include {}: the other hosts would forget the name or address",
+                few(lost)
+            ),
+            "Undo the change in the inventory, and run `apply`. To remove a host, give it `roles = []`.",
+        )
+    })
+}
+
+/// The hosts that would lose their lines in this host's `/etc/hosts`.
+fn unnamed_hosts<'a>(input: &Input<'a>, subject: &Subject<'_>) -> Option<BTreeSet<&'a HostName>> {
     let addresses = |block: &BlockText| -> BTreeSet<IpAddr> {
         block.joined().lines().filter_map(|line| line.split(' ').next()?.parse().ok()).collect()
     };
@@ -69,24 +95,9 @@ fn forgotten_hosts(input: &Input<'_>, subject: &Subject<'_>) -> Option<Problem> 
     let (now, then) = (addresses(now), addresses(then));
     // A block that lacks the host itself is from a run in which DNS had the names.
     then.get(&subject.host.address)?;
-    let mut lost = &now - &then;
-    for unused in
-        input.hosts.iter().filter(|it| it.facts.receipt.as_ref().is_none_or(|it| it.units.is_empty()))
-    {
-        lost.remove(&unused.host.address);
-    }
-    let later = input.cluster.hosts.iter().filter(|host| lost.contains(&host.address));
-    let names = Vec::from_iter(later.map(|host| &host.name));
-    (!names.is_empty()).then(|| {
-        subject.problem(
-            Level::Failed,
-            format!(
-                "that run did not include {}: the other hosts would forget the name and address",
-                few(names)
-            ),
-            "Undo the change in the inventory, and run `apply`. To remove a host, give it `roles = []`.",
-        )
-    })
+    let lost = &now - &then;
+    let hosts = input.cluster.hosts.iter().filter(|host| lost.contains(&host.address));
+    Some(hosts.map(|host| &host.name).collect())
 }
 
 impl Protection {
