@@ -84,11 +84,11 @@ fn a_killed_run_leaves_the_comparison_to_the_next() {
 
 #[test]
 fn fuzz_workload() {
-    let kinds = ["docker", "containers", "units", "clients", "listeners", "agent", "baseline"];
+    let kinds = ["docker", "containers", "units", "clients", "listeners", "agent", "baseline", "crashed"];
     let sample = r#"1
 2|{"Id":"a","Name":"/a","Image":"i","State":{"Running":true,"Restarting":false,"ExitCode":0,"StartedAt":"2027-01-01T00:00:00Z","FinishedAt":""},"HostConfig":{},"NetworkSettings":{"Networks":{"n":{"EndpointID":"0123456789abc"}}}}|Id=a.service
 ActiveState=active
-MainPID=1|1 0 no docker start a|80 httpd a|S0|{"format":1,"agent_id":"S1","docker_started":1,"containers":{"b":{"id":"a","unit":null}},"ports":{"81":"a"}}"#;
+MainPID=1|1 0 no docker start a|80 httpd a|S0|{"format":1,"agent_id":"S1","docker_started":1,"containers":{"b":{"id":"a","unit":null}},"ports":{"81":"a"}}|etcd"#;
     testkit::fuzz::feed("workload", &[sample.as_bytes()], |bytes| {
         let items = kinds.iter().zip(bytes.split(|byte| *byte == b'|'));
         let lines = items.map(|(kind, value)| format!("{kind} {}\n", BASE64_STANDARD.encode(value)));

@@ -2,6 +2,7 @@
 //! a full disk, a lost connection.
 
 mod containers;
+mod crashes;
 mod hosts_file;
 mod mounts;
 

@@ -92,7 +92,8 @@ impl Workload {
     /// Parses the response to [`Workload::question`].
     ///
     /// # Errors
-    /// The response is incomplete or invalid, or Docker runs but does not list its containers.
+    /// The response is incomplete or invalid, Docker runs but does not list its containers, or the journal is
+    /// unreadable during a first run.
     pub fn parse(answer: &Answer) -> Result<Self, Explanation> {
         let text = answer.text().ok_or_else(|| answer.absence_of_script())?;
         let decode = |line: &str| {
@@ -106,6 +107,9 @@ impl Workload {
         let items = Items(items.ok_or("an invalid response")?);
         if items.0.contains_key("docker") && !items.0.contains_key("containers") {
             return Err("Docker does not respond".into());
+        }
+        if items.0.contains_key("baseline") && !items.0.contains_key("crashed") {
+            return Err("`journalctl` fails".into());
         }
         let listeners = Vec::from_iter(items.get("listeners").lines().filter_map(Listener::parse).take(MOST));
         let all = containers::parse(&items, &listeners).ok_or("Docker gives an invalid response")?;

@@ -65,6 +65,8 @@ listeners() {
 # crashes: the cluster's daemons that a fault has ended since the baseline was stored. systemd restarts them, which hides it.
 crashes() {
     local unit since
+    # Tested without a filter, because systemd 219 also fails if no entry matches.
+    journalctl -q -n 1 >/dev/null || return
     since=$(date -r "$pending/baseline" '+%F %T')
     for unit in zookeeper etcd mesos-master marathon mesos-slave; do
         ! journalctl -q -o cat --since "$since" _PID=1 "UNIT=$unit.service" | grep -qE 'status=[0-9]+/(ABRT|SEGV|BUS|ILL)' || echo "$unit"
@@ -91,5 +93,8 @@ fi
 item ephemeral-ports </proc/sys/net/ipv4/ip_local_port_range
 for name in $names; do timeout 2 getent ahostsv4 "$name" | sed "s/ .*/ $name/"; done | item addresses
 [ ! -e "$pending/containers" ] || item stopped <"$pending/containers"
-[ ! -e "$pending/baseline" ] || { item baseline <"$pending/baseline" && crashes | item crashed; }
+if [ -e "$pending/baseline" ]; then
+    item baseline <"$pending/baseline"
+    if found=$(crashes); then printf %s "$found" | item crashed; fi
+fi
 echo end

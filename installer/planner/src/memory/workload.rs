@@ -72,6 +72,7 @@ impl MemoryWorkload {
             ("listeners", Some(self.listeners.clone())),
             ("agent", self.agent_id.clone()),
             ("baseline", self.baseline.clone()),
+            ("crashed", self.baseline.as_ref().map(|_| String::new())),
         ];
         let line = |(kind, value): (&str, Option<String>)| {
             Some(format!("{kind} {}\n", BASE64_STANDARD.encode(value?)))
