@@ -186,5 +186,8 @@ mod tests {
         assert_eq!(paths("1.10.5"), "  /storeUrls  /volumes");
         let advice = "/networks: Marathon 1.1.5 would ignore this key; for a Docker network, add {";
         assert!(error("1.1.5").to_string().contains(advice));
+
+        let app = AppDefinition::try_from(json!({"id": "db", "cmd": "x", "memory": 64})).unwrap();
+        assert!(app.for_marathon(&"1.1.5".parse().unwrap()).unwrap_err().to_string().contains("use `mem`"));
     }
 }
