@@ -27,6 +27,7 @@ class Rights(unittest.TestCase):
         # Leave the host's own list of logins unchanged.
         source = Path(PROGRAM).read_text().replace("/var/lib/calico-mesos-install", folder.name)
         (self.folder / "program").write_text(source)
+        (self.folder / "zookeeper_client.py").symlink_to(Path(PROGRAM).with_name("zookeeper_client.py"))
 
         self.witness = KazooClient(SERVER, auth_data=[("digest", "operator:own")])
         self.witness.start()
@@ -39,7 +40,7 @@ class Rights(unittest.TestCase):
 
     def rights(self, password, *options, servers=SERVER, path="/above/path"):
         (self.folder / "address").write_text(f"zk://masters:{password}@{servers}{path}\n")
-        command = [sys.executable, "-IS", str(self.folder / "program"), *options, str(self.folder / "address")]
+        command = [sys.executable, "-BEsS", str(self.folder / "program"), *options, str(self.folder / "address")]
         done = subprocess.run(command, env={**os.environ, "PATIENCE": "0"}, stderr=subprocess.PIPE, check=False)
         self.assertNotIn(f":{password}", done.stderr.decode())
         return done.returncode, done.stderr.decode()
@@ -78,7 +79,7 @@ class Rights(unittest.TestCase):
         self.assertIsNone(self.witness.exists("/missing"))
 
     def shown(self):
-        command = [sys.executable, "-IS", str(self.folder / "program"), "--show", str(self.folder / "address")]
+        command = [sys.executable, "-BEsS", str(self.folder / "program"), "--show", str(self.folder / "address")]
         return subprocess.check_output(command).decode().strip()
 
     def test_an_open_path_is_protected(self):
