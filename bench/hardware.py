@@ -50,10 +50,12 @@ def unmount_disks(folder: pathlib.Path) -> None:
 
 
 class Hardware:
-    """Gives each host an XFS file system as /var/lib. Its other directories keep the machine's page cache."""
-
     def __init__(self, lab: Lab) -> None:
         self.lab = lab
+
+    def install(self) -> None:
+        """Gives each host an XFS file system as /var/lib. Its other directories keep the machine's page cache."""
+        lab = self.lab
         for host in lab.address:
             name, unit = OWN_MOUNT[host.partition("-")[0]], self.mount_unit(host)
             lab.on(host, f"mkdir -p /var/lib/.disks/{name}/lost+found && touch /var/lib/.disks/attached")
@@ -112,6 +114,6 @@ class Hardware:
         marker = self.var_lib(host) / ".disks/attached"
         marker.touch() if is_attached else marker.unlink()
 
-    def files(self, pattern: str) -> set[str]:
-        """The names of the matching files in all volumes on all disks, in use or not."""
-        return {path.name for host in self.lab.address for path in (self.var_lib(host) / ".disks/mesos/volumes").rglob(pattern)}
+    def files(self, pattern: str) -> list[pathlib.Path]:
+        """The matching files in all volumes on all disks, in use or not."""
+        return [path for host in self.lab.address for path in (self.var_lib(host) / ".disks/mesos/volumes").rglob(pattern)]

@@ -49,15 +49,19 @@ def packages(tool, folder, first):
 class Lab:
     """A lab with its inventory, on which the tool runs."""
 
-    def __init__(self, tool, folder, subnet, masters, agents, *options):
+    def __init__(self, tool, folder, subnet, masters, agents, *options, reuse=False):
         self.tool, self.folder = tool, folder
         folder.mkdir(parents=True, exist_ok=True)
-        # What a killed campaign left behind.
-        self.lab("down")
-        shutil.rmtree(folder / "tls", ignore_errors=True)
         self.secrets = folder / "secrets.toml"
-        self.secrets.unlink(missing_ok=True)
-        self.lab("up", "--subnet", subnet, "--masters", str(masters), "--agents", str(agents), *options, check=True)
+        if reuse:
+            self.lab("mend", check=True)
+            self.lab("up", check=True)
+        else:
+            # What a killed campaign left behind.
+            self.lab("down")
+            shutil.rmtree(folder / "tls", ignore_errors=True)
+            self.secrets.unlink(missing_ok=True)
+            self.lab("up", "--subnet", subnet, "--masters", str(masters), "--agents", str(agents), *options, check=True)
         made = tomllib.loads((folder / "lab/inventory.toml").read_text())
         self.address = {host["name"]: host["address"] for host in made["hosts"]}
         self.access, self.tls = made["access"], made.get("tls", {})

@@ -30,16 +30,24 @@ def describe(settings: dict[str, Any]) -> str:
 class TunedLab(Lab):
     """Each command gets the current value of `inventory`."""
 
-    def __init__(self, tool: pathlib.Path, folder: pathlib.Path, subnet: str, packages: pathlib.Path, masters: int, agents: int) -> None:
+    def __init__(
+        self, tool: pathlib.Path, folder: pathlib.Path, subnet: str, packages: pathlib.Path, masters: int, agents: int, reuse: bool = False
+    ) -> None:
         [release] = [path.name for path in packages.iterdir() if not path.name.startswith(".")]
-        super().__init__(tool, folder, subnet, masters, agents, "--release", release)
-        self.inventory = tomllib.loads((folder / "lab/inventory.toml").read_text())
+        super().__init__(tool, folder, subnet, masters, agents, "--release", release, reuse=reuse)
+        self.inventory = tomllib.loads((folder / ("inventory.toml" if reuse else "lab/inventory.toml")).read_text())
         self.inventory["packages"]["repo"] = str(packages.resolve())
         self.inventory["ssh"] |= {"identity_file": "lab/id_ed25519", "known_hosts": "lab/known_hosts"}
-        self.inventory["vars"] = dict(ETCD_TUNING)
+        self.inventory["vars"] = self.inventory.get("vars", {}) | ETCD_TUNING
+
+    def save_inventory(self) -> None:
+        """Replaces the file atomically, since another command may be reading it."""
+        new = self.folder / "inventory.new"
+        new.write_text("".join(f"{key} = {toml(value)}\n" for key, value in self.inventory.items()))
+        new.replace(self.folder / "inventory.toml")
 
     def begin(self, command: str, *arguments: str) -> subprocess.Popen[str]:
-        (self.folder / "inventory.toml").write_text("".join(f"{key} = {toml(value)}\n" for key, value in self.inventory.items()))
+        self.save_inventory()
         return super().begin(command, *arguments)
 
     def hosts(self, role: str = "") -> list[str]:
@@ -50,6 +58,6 @@ class TunedLab(Lab):
         for host in self.hosts("agent") + self.hosts("marathon-lb") + self.hosts("master")[:1]:
             self.on(host, f"echo {AGENT_CPU_SHARES} >/sys/fs/cgroup/cpu/cpu.shares")
 
-    def save_journals(self) -> None:
+    def save_journals(self, directory: pathlib.Path | None = None) -> None:
         for host in self.hosts():
-            (self.folder / f"{host}.journal").write_text(self.on(host, "journalctl -n 20000 -o short-precise")[1])
+            ((directory or self.folder) / f"{host}.journal").write_text(self.on(host, "journalctl -n 20000 -o short-precise")[1])
