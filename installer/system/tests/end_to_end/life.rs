@@ -1,8 +1,11 @@
 //! The life of a small cluster: installed, left alone, damaged, repaired, changed.
+//!
+//! Each test has its own cluster, so that a failure in one does not hide the others.
 
 use crate::cluster::MASTER_UNITS;
 use crate::harness::Lab;
-use crate::{draining, tasks};
+use crate::steps::Step;
+use crate::{draining, tasks, volumes};
 
 const AGENT: &str = "mesos-slave.service";
 const ISOLATION: &str = "/etc/mesos-slave/isolation";
@@ -18,29 +21,63 @@ const UNPACKAGED: &[&str] = &[
     "volume-gate.service",
 ];
 
+const INSTALL: Step = ("first apply", |lab| drop(lab.apply().exit(0)));
+const VERIFY: Step = ("verify", |lab| drop(lab.run("verify", &[]).exit(0)));
+
 #[test]
-fn a_cluster_is_installed_left_alone_repaired_and_changed() {
-    // `ensemble` and `rights` restart services under tasks in Docker.
-    let mut lab = Lab::up("life", 1, 2).without_docker();
-    // A master terminates after this time without ZooKeeper, whose restart takes long on a busy machine.
-    lab.set("vars", "mesos_master_flags", toml::toml! { zk_session_timeout = "40secs" });
-    lab.take_steps(&[
+fn a_cluster_is_installed_left_alone_and_repaired() {
+    booted("life-repairs").take_steps(&[
         ("first apply", |lab| first_apply(lab)),
         ("second apply", |lab| second_apply(lab)),
         ("forged facts", |lab| a_user_without_rights_forges_nothing(lab)),
         ("a file changed by hand", |lab| a_file_changed_by_hand(lab)),
         ("a lost package, unit and receipt", |lab| a_package_a_unit_and_a_receipt_lost(lab)),
+        ("a link and lost packages", |lab| a_link_and_lost_packages(lab)),
+        VERIFY,
+    ]);
+}
+
+#[test]
+fn settings_are_changed() {
+    booted("life-changes").take_steps(&[
+        INSTALL,
         ("a changed variable", a_changed_variable),
         ("a flag of agents", a_flag_of_agents),
         ("a saved plan", a_saved_plan),
-        ("a link and lost packages", |lab| a_link_and_lost_packages(lab)),
         ("another cluster's hosts", another_clusters_hosts),
-        ("verify", |lab| drop(lab.run("verify", &[]).exit(0))),
-        ("tasks", |lab| tasks::tasks_run_on_agents_until_they_are_removed(lab)),
-        ("Marathon's role", crate::volumes::marathon_loses_and_regains_its_role),
-        ("persistent volumes", crate::volumes::data_outlasts_a_reboot_or_its_loss_is_named),
+        VERIFY,
     ]);
+}
+
+#[test]
+fn tasks_run_and_marathon_changes_its_role() {
+    booted("life-tasks").take_steps(&[
+        INSTALL,
+        ("tasks", |lab| tasks::tasks_run_on_agents_until_they_are_removed(lab)),
+        ("Marathon's role", volumes::marathon_loses_and_regains_its_role),
+    ]);
+}
+
+#[test]
+fn volumes_keep_their_data() {
+    booted("life-volumes")
+        .take_steps(&[INSTALL, ("persistent volumes", volumes::data_outlasts_a_reboot_or_its_loss_is_named)]);
+}
+
+#[test]
+fn agents_are_drained() {
+    let mut lab = booted("life-drains");
+    lab.take_steps(&[INSTALL]);
     draining::tasks_run_elsewhere_before_their_agent_gets_other_attributes(lab);
+}
+
+/// A master and two agents, on which nothing is installed yet.
+fn booted(name: &str) -> Lab {
+    // `ensemble` and `rights` restart services under tasks in Docker.
+    let mut lab = Lab::up(name, 1, 2).without_docker();
+    // A master terminates after this time without ZooKeeper, whose restart takes long on a busy machine.
+    lab.set("vars", "mesos_master_flags", toml::toml! { zk_session_timeout = "40secs" });
+    lab
 }
 
 fn first_apply(lab: &Lab) {

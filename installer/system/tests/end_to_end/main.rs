@@ -41,6 +41,7 @@ mod killed_drain;
 mod life;
 mod like_el;
 mod locked_out;
+mod main_job;
 mod members;
 mod mesosphere;
 mod network;
