@@ -13,27 +13,15 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     # The tests need Debian 12. They boot hosts on overlay mounts, which cannot lie on the container's own overlay.
-    container:
+    container: &container
       # A later Rust has new lints, which .ci/run denies.
       image: rust:1.100-bookworm
       options: --privileged --init
       volumes: [/tmp, /var/cache, /var/lib/containers, /var/lib/lxc, /var/tmp, "/lib/modules:/lib/modules:ro"]
     steps:
       - uses: actions/checkout@v7
-      - run: git config --global --add safe.directory "$PWD" && rustup component add clippy rustfmt
-      - name: Load the kernel modules that Felix needs
-        run: |
-          apt-get update
-          apt-get install --yes --no-install-recommends kmod
-          modprobe --all ip_tables ip6_tables
-      # Only a cgroup without processes can delegate its controllers.
-      - name: Delegate cgroups, for the memory limits of Vagrant's machines
-        working-directory: /sys/fs/cgroup
-        run: |
-          mkdir job
-          pids=$(cat cgroup.procs)
-          for pid in $pids; do echo "$pid" >job/cgroup.procs || true; done
-          sed 's/[^ ]*/+&/g' cgroup.controllers >cgroup.subtree_control
+      - uses: ./.github/actions/prepare
+      - run: rustup component add clippy rustfmt
       - name: Install micromamba, for scripts/test-el
         working-directory: /tmp
         run: |
@@ -45,3 +33,37 @@ jobs:
           micromamba create --yes --prefix /opt/python --override-channels --channel conda-forge "python=$(cat .python-version)"
           echo /opt/python/bin >>"$GITHUB_PATH"
       - run: .ci/run
+
+  list:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    container: *container
+    outputs:
+      scenarios: ${{ steps.list.outputs.scenarios }}
+    steps:
+      - uses: actions/checkout@v7
+      - run: scripts/install-tool cargo-nextest
+      - name: List the long scenarios
+        id: list
+        shell: bash
+        run: |
+          names=$(cargo nextest list --locked --package system --profile only-long --message-format oneline |
+            awk '{ print "\"" $2 "\"" }' | paste -sd ,)
+          echo "scenarios=[$names]" >>"$GITHUB_OUTPUT"
+
+  long:
+    name: ${{ matrix.scenario }}
+    needs: list
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    container: *container
+    strategy:
+      fail-fast: false
+      matrix:
+        scenario: ${{ fromJSON(needs.list.outputs.scenarios) }}
+    steps:
+      - uses: actions/checkout@v7
+      - uses: ./.github/actions/prepare
+      - run: scripts/test --only long -E "test(=$SCENARIO)"
+        env:
+          SCENARIO: ${{ matrix.scenario }}

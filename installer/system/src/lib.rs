@@ -1,7 +1,7 @@
 //! System tests, which run the tool with root, real programs and booted hosts.
 //!
 //! The tests are in `tests/`, and this library has the servers and packages that they share. Plain `cargo test` skips
-//! this crate; `scripts/test` runs it.
+//! this crate; `scripts/test --all` runs it.
 
 #![allow(
     clippy::unwrap_used,
