@@ -288,7 +288,9 @@ fn tree(directory: &Path) -> Vec<(String, String)> {
 #[test]
 fn many_hosts_that_fail_alike_are_one_entry() {
     let directory = tempfile::tempdir().unwrap();
+    // With TLS, nearly all the time would go into generating keys for the hosts.
     let text = r#"cluster = { name = "demo", release = "lab", containerizers = ["mesos"] }
+        tls.mode = "off"
         [[hosts]]
         name = "host-{1..60}"
         address = "192.0.2.{1..60}"
@@ -315,7 +317,7 @@ fn a_run_is_recorded_and_can_be_looked_at_afterwards() {
     let directory = tempfile::tempdir().unwrap();
     let text = "[cluster]\nname = \"demo\"\nrelease = \"lab\"\ncontainerizers = [\"mesos\"]\n[ssh]\nuser = \"root\"\n\
                 [[hosts]]\nname = \"m\"\naddress = \"192.0.2.1\"\nroles = [\"zookeeper\"]\nssh = { address = \"127.0.0.1\", port = 1 }\n\
-                [packages]\nprovided = [\"zookeeper\"]\n";
+                [packages]\nprovided = [\"zookeeper\"]\n[tls]\nmode = \"off\"\n";
     fs_err::write(directory.path().join("inventory.toml"), text).unwrap();
     let tool = |arguments: &[&str]| {
         Command::new(env!("CARGO_BIN_EXE_calico-mesos-install"))

@@ -1,6 +1,7 @@
 //! The shortest inventory has all protections, and each has one key that turns it off.
 
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 
 use config::render::{self, Templates};
 use data::Data;
@@ -18,9 +19,10 @@ const SHORT: &str = r#"
 
 /// The contents of all files, by host and path.
 fn files(operator: &Operator, inventory: &str) -> BTreeMap<String, String> {
+    static TEMPLATES: OnceLock<Templates> = OnceLock::new();
     let cluster = operator.cluster(inventory);
-    let templates = Templates::load(&Data::built_in(), &cluster.roles).unwrap();
-    let hosts = render::render(&cluster, &templates).unwrap();
+    let templates = TEMPLATES.get_or_init(|| Templates::load(&Data::built_in(), &cluster.roles).unwrap());
+    let hosts = render::render(&cluster, templates).unwrap();
     let files = hosts.iter().flat_map(|host| host.files.iter().map(move |file| (&host.host, file)));
     files.map(|(host, (path, file))| (format!("{host}{path}"), file.content.to_string())).collect()
 }
@@ -111,7 +113,7 @@ fn an_older_mesos_gets_only_the_defaults_that_it_supports() {
 #[test]
 #[ignore = "needs git"]
 fn git_stages_no_generated_secret_and_no_key() {
-    let operator = Operator::new();
+    let operator = Operator::empty();
     let staged = || {
         let script = "git init -q && git add -A && git ls-files";
         let git = std::process::Command::new("sh").args(["-c", script]).current_dir(operator.path()).output();

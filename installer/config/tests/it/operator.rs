@@ -1,16 +1,32 @@
 //! The operator's directory, which keeps a cluster's certificates and secrets between runs.
 
+use std::fs::{DirBuilder, Permissions};
+use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
+
 use camino::Utf8PathBuf;
 use config::inventory::{Inventory, PathBase};
 use config::resolve::Cluster;
 use config::tls::Access;
 use data::Data;
 use model::diagnostic::Source;
+use openssl::pkey::PKey;
+use openssl::rsa::Rsa;
 
 pub(crate) struct Operator(tempfile::TempDir);
 
 impl Operator {
+    /// A directory with a short CA key, since the tool's own would take longer to generate than most tests take to run.
     pub(crate) fn new() -> Self {
+        let operator = Self::empty();
+        let tls = operator.path().join("tls");
+        DirBuilder::new().mode(0o700).create(&tls).unwrap();
+        let key = PKey::from_rsa(Rsa::generate(2048).unwrap()).unwrap();
+        fs_err::write(tls.join("ca.key"), key.private_key_to_pem_pkcs8().unwrap()).unwrap();
+        fs_err::set_permissions(tls.join("ca.key"), Permissions::from_mode(0o600)).unwrap();
+        operator
+    }
+
+    pub(crate) fn empty() -> Self {
         Self(tempfile::tempdir().unwrap())
     }
 

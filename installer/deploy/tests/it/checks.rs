@@ -22,6 +22,7 @@ mod transaction;
 mod undo;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::OnceLock;
 
 use config::desired::DesiredHost;
 use config::inventory::{Parsed, PathBase};
@@ -91,9 +92,10 @@ impl Bench {
     }
 
     fn of(cluster: Cluster) -> Self {
-        let templates = Templates::load(&Data::built_in(), &cluster.roles).unwrap();
+        static TEMPLATES: OnceLock<Templates> = OnceLock::new();
+        let templates = TEMPLATES.get_or_init(|| Templates::load(&Data::built_in(), &cluster.roles).unwrap());
         let desired =
-            render::render(&cluster, &templates).unwrap_or_else(|diagnostics| panic!("{diagnostics}"));
+            render::render(&cluster, templates).unwrap_or_else(|diagnostics| panic!("{diagnostics}"));
         let facts = desired.iter().zip(1..).map(|(desired, number)| {
             let mut facts = MemoryHost::default().facts(&FactsQuery::about(desired));
             facts.hostname = desired.host.to_string();
