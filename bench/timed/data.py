@@ -38,11 +38,12 @@ def back_up_and_restore(timer: Timer) -> None:
     check(timer, "master-1", DATA, checksum)
 
 
-def launch(timer: Timer, instances: int) -> list[dict[str, str]]:
+def launch(timer: Timer, instances: int, name: str = "/bulk", agent: str = "") -> list[dict[str, str]]:
     """Launches the application, and returns its tasks: the running ones first."""
     volume = {"containerPath": "data", "mode": "RW", "persistent": {"size": timer.size.megabytes}}
-    app = {"id": "/bulk", "cmd": "exec sleep 86400", "cpus": 0.1, "mem": 32, "instances": instances,
-           "constraints": [["hostname", "UNIQUE"]], "container": {"type": "MESOS", "volumes": [volume]}}
+    app = {"id": name, "cmd": "exec sleep 86400", "cpus": 0.1, "mem": 32, "instances": instances,
+           "constraints": [["hostname", "CLUSTER", agent] if agent else ["hostname", "UNIQUE"]],
+           "container": {"type": "MESOS", "volumes": [volume]}}
     (timer.work / "bulk.json").write_text(json.dumps(app))
     events = map(json.loads, timer.output("ours apps launch $i --file bulk.json --json").splitlines())
     return sorted(next(event["tasks"] for event in events if event["type"] == "app"), key=lambda task: task["since"] is None)
@@ -55,7 +56,7 @@ def volumes(timer: Timer) -> None:
 
 
 def recover_save_and_load(timer: Timer) -> None:
-    """Recovers the orphaned volume of a second replica into the first, and then saves and loads that."""
+    """Recovers the orphaned volume of a second replica into the first, and then saves, loads and moves that."""
     launch(timer, 2)
     running, stopped = launch(timer, 1)
     source, target, volume = stopped["host"], running["host"], f"{VOLUMES}/roles/*/*"
@@ -67,4 +68,9 @@ def recover_save_and_load(timer: Timer) -> None:
     timer.run(f"on {target} 'rm -r {volume}/old {VOLUMES}/tmp.*'")
     timer.time_copy("`apps load`", "ours apps load $i /bulk --yes saved.tar", Plain(TAR, f"{unpack} <plain.tar"))
     check(timer, target, volume, checksum)
-    timer.run(f"ours apps remove $i /bulk; each 'rm -rf {volume} {VOLUMES}/recovered {VOLUMES}/tmp.*'")
+    timer.run(f"on {target} 'rm -r {VOLUMES}/recovered {VOLUMES}/tmp.*'")
+    launch(timer, 1, "/moved", source)
+    plain = Plain(TAR, f"on {target} {pack} | on {source} 'tar -xC $(mktemp -dp {VOLUMES})'")
+    timer.time_copy("`apps move`", "ours apps move $i /bulk /moved --yes", plain)
+    check(timer, source, f"{VOLUMES}/roles/*/moved*", checksum)
+    timer.run(f"ours apps remove $i /bulk /moved; each 'rm -rf {volume} {VOLUMES}/recovered {VOLUMES}/tmp.*'")

@@ -1,13 +1,17 @@
-#!/usr/bin/python3 -IS
+#!/usr/bin/python3 -BEsS
 # Written by calico-mesos-install: change the inventory, not this file.
-"""Responds to `GET /apps/APPLICATION` with `start` or `wait`: whether a task may start on an empty persistent volume.
+"""Decides for the agents whether a task may start on its persistent volumes, by the rule in volume_rule.py. Runs with Python 3.6 and later.
 
-Marathon 1.1 stores `taskLostBehavior`, but ignores it: it replaces a lost task with one on a new volume. It lists the lost task before it
-launches the replacement, so a decision at the launch is never too early. Runs with Python 3.6 and later.
+usage: volume-gate serve ADDRESS PORT
+       volume-gate show APP | drop APP TASK | release APP TASK | adopt APP TASK SOURCE | await-move APP FROM
+
+The service responds to:
+  POST /launch/APPLICATION/UUID/{empty,used}  with `start`, `wait` or `deny`, the task's ID, and its kind of executor
+  GET /volumes                                with the standings of all tasks
+
+The other commands are for the tool. They print the standings of the application's tasks, or why the request is refused.
 """
 
-import argparse
-import base64
 import contextlib
 import http.client
 import http.server
@@ -15,61 +19,114 @@ import json
 import re
 import socketserver
 import subprocess
+import sys
+import threading
+import time
 from pathlib import Path
-from typing import Any, Dict, Optional
+from typing import Any, List, Optional, Set
 
-Json = Dict[str, Any]
+from marathon_client import TIMEOUT, Marathon
+from volume_rule import DENY, START, Json, Refusal
+from volume_store import Known, Store
+from zookeeper_client import Refused
 
-# Seconds.
-TIMEOUT = 10
 # As in volume IDs, an underscore stands for a slash.
-REQUEST = re.compile(r"/apps/([a-z0-9][a-z0-9._-]{0,249})")
+LAUNCH = re.compile(r"/launch/([a-z0-9][a-z0-9._-]{0,249})/([0-9a-f-]{36})/(empty|used)")
+FAILURES = (OSError, ValueError, LookupError, Refused, http.client.HTTPException, subprocess.SubprocessError)
+# In seconds: how often all applications are observed without an event, and the pause after a failure.
+SWEEP = 60
+PAUSE = 2
 
 
-def waits_for_lost_data(app: Json) -> bool:
-    has_lost_volume = any(task.get("state") == "TASK_LOST" and task.get("localVolumes") for task in app["tasks"])
-    return has_lost_volume and (app.get("residency") or {}).get("taskLostBehavior") != "RELAUNCH_AFTER_TIMEOUT"
+def decide(store: Store, name: str, volume: str, is_empty: bool) -> str:
+    app = "/" + name.replace("_", "/")
+
+    def work(known: Optional[Known]) -> str:
+        # The volume belongs to another framework.
+        if not known:
+            return START
+        task = next((task for task, it in known.app.tasks.items() if any(own.endswith(volume) for own in it.volumes)), None)
+        if not task:
+            return DENY
+        executor = "custom" if known.listed.get("executor") not in (None, "", "//cmd") else known.listed["container"]["type"].lower()
+        return f"{known.history.decide(known.app, task, is_empty, store.is_draining(app))} {task} {executor}"
+
+    return store.change(app, work)
 
 
-def login(credentials: Path, port: int) -> Dict[str, str]:
-    """Returns the header with Marathon's password, if it has one. While Marathon restarts, any user can take its port."""
-    if not credentials.exists():
-        return {}
-    sockets = subprocess.check_output(["ss", "-ltne", "sport", "=", f":{port}"], timeout=TIMEOUT)
-    # Root's sockets have no `uid:`.
-    if b"LISTEN" not in sockets or any(int(user) != credentials.stat().st_uid for user in re.findall(rb"uid:(\d+)", sockets)):
-        raise OSError(f"Marathon does not hold port {port}")
-    return {"Authorization": "Basic " + base64.b64encode(credentials.read_bytes().split()[1]).decode()}
+def operate(store: Store, verb: str, name: str, *arguments: str) -> Json:
+    def work(known: Optional[Known]) -> Json:
+        if not known:
+            raise Refusal("none of its tasks has a persistent volume")
+        _, app, history = known
+        history.observe(app)
+        if verb == "await-move":
+            (history.moved_from,) = arguments
+        elif verb != "show":
+            getattr(history, verb)(app, *arguments)
+        return history.describe(app)
+
+    try:
+        return {"standings": store.change(name, work)}
+    except Refusal as refusal:
+        return {"refusal": str(refusal)}
 
 
-def fetch_app(settings: argparse.Namespace, name: str) -> Optional[Json]:
-    """Returns the application with its tasks, or None if the volume belongs to another framework."""
-    address, port = ((settings.options / option).read_text().strip() for option in ("http_address", "http_port"))
-    with contextlib.closing(http.client.HTTPConnection(address, int(port), timeout=TIMEOUT)) as marathon:
-        marathon.connect()
-        headers = {"Accept": "application/json", **login(settings.credentials, int(port))}
-        marathon.request("GET", f"/v2/apps/{name.replace('_', '/')}?embed=app.tasks", headers=headers)
-        response = marathon.getresponse()
-        if response.status == 404:
-            return None
-        if response.status != 200:
-            raise OSError(f"Marathon responds with status {response.status}")
-        app: Json = json.loads(response.read().decode())["app"]
-        return app
+class Observer:
+    """Follows the events of the leading Marathon: which replica a scale-down has stopped shows only until the next one stops."""
 
+    def __init__(self, store: Store) -> None:
+        self.store = store
+        self.changed = threading.Condition()
+        # The applications to observe. None stands for all.
+        self.due: Set[Optional[str]] = set()
 
-def decide(settings: argparse.Namespace, name: str) -> str:
-    # A recovery stores its record before it wipes the lost task. Read in this order, one of the two is always seen.
-    app = fetch_app(settings, name)
-    is_recovering = (settings.recoveries / f"{name}.json").exists()
-    return "wait" if is_recovering or (app and waits_for_lost_data(app)) else "start"
+    def start(self) -> None:
+        for work in (self.listen, self.work):
+            threading.Thread(target=work, daemon=True).start()
+
+    def request(self, name: Optional[str]) -> None:
+        with self.changed:
+            self.due.add(name)
+            self.changed.notify()
+
+    def listen(self) -> None:
+        while True:
+            next_sweep = 0.0
+            with contextlib.suppress(*FAILURES):
+                for event in self.store.marathon.events(SWEEP):
+                    if event.get("appId") in self.store.apps:
+                        self.request(event["appId"])
+                    elif self.store.apps and event.get("eventType") in ("deployment_success", "deployment_failed"):
+                        self.request(None)
+                    elif time.monotonic() >= next_sweep:
+                        next_sweep = time.monotonic() + SWEEP
+                        self.request(None)
+            time.sleep(PAUSE)
+
+    def work(self) -> None:
+        last_failure = ""
+        while True:
+            with self.changed:
+                self.changed.wait_for(lambda: self.due)
+                name = self.due.pop() if len(self.due) == 1 else None
+                self.due.clear()
+            try:
+                self.store.observe(name)
+                last_failure = ""
+            except FAILURES as error:
+                if str(error) != last_failure:
+                    print(f"Cannot observe the applications: {error}", flush=True)
+                last_failure = str(error)
+                time.sleep(PAUSE)
+                self.request(name)
 
 
 class Server(socketserver.ThreadingMixIn, socketserver.TCPServer):
     allow_reuse_address = daemon_threads = True
     # A deployment creates its volumes on many agents at once.
     request_queue_size = 128
-    settings: argparse.Namespace
+    store: Store
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -77,14 +134,25 @@ class Handler(http.server.BaseHTTPRequestHandler):
     timeout = TIMEOUT
 
     def do_GET(self) -> None:
-        request = REQUEST.fullmatch(self.path)
-        if not request:
+        if self.path != "/volumes":
             return self.respond(200 if self.path == "/health" else 404, "")
         try:
-            self.respond(200, decide(self.server.settings, request[1]))
-        except (OSError, ValueError, LookupError, http.client.HTTPException, subprocess.SubprocessError) as error:
-            print(f"No decision on {request[1]}: {error}", flush=True)
-            self.respond(503, "")
+            standings = self.server.store.observe()
+        except FAILURES as error:
+            return self.respond(503, str(error))
+        self.respond(200, json.dumps(standings))
+
+    def do_POST(self) -> None:
+        launch = LAUNCH.fullmatch(self.path)
+        if not launch:
+            return self.respond(404, "")
+        try:
+            decision = decide(self.server.store, launch[1], launch[2], launch[3] == "empty")
+        except FAILURES as error:
+            print(f"No decision on {launch[1]}: {error}", flush=True)
+            return self.respond(503, "")
+        print(f"{launch[3].capitalize()} volume {launch[2]} of {launch[1]}: {decision}", flush=True)
+        self.respond(200, decision)
 
     def respond(self, status: int, body: str) -> None:
         self.send_response(status)
@@ -95,17 +163,21 @@ class Handler(http.server.BaseHTTPRequestHandler):
         """Keeps clients' requests out of the journal."""
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--listen", required=True)
-    parser.add_argument("--port", type=int, required=True)
-    for path in ("--options", "--credentials", "--recoveries"):
-        parser.add_argument(path, type=Path, required=True)
-    settings = parser.parse_args()
-    server = Server((settings.listen, settings.port), Handler)
-    server.settings = settings
+def main(arguments: List[str]) -> None:
+    counts = {"serve": 2, "show": 1, "drop": 2, "release": 2, "adopt": 3, "await-move": 2}
+    if not arguments or counts.get(arguments[0]) != len(arguments) - 1:
+        sys.exit(__doc__)
+    store = Store(Marathon(Path("/etc")), Path("/var/lib/calico-mesos-install"))
+    if arguments[0] != "serve":
+        return print(json.dumps(operate(store, *arguments)))
+    server = Server((arguments[1], int(arguments[2])), Handler)
+    server.store = store
+    Observer(store).start()
     server.serve_forever()
 
 
 if __name__ == "__main__":
-    main()
+    try:
+        main(sys.argv[1:])
+    except FAILURES as failure:
+        sys.exit(str(failure))

@@ -14,11 +14,6 @@ const BUILT_IN: [&str; 3] = ["bridge", "host", "none"];
 
 const ADDRESS_HOOK: &str = "task-address-hook";
 
-/// Mesos does this recursively, and does not run the container as that user (`updatePersistentVolumes` in
-/// src/slave/containerizer/docker.cpp of 0.28.2).
-pub(crate) const VOLUME_OWNER: &str = "at each start, Mesos gives all files of a volume to the app's `user`, or \
-     else to Marathon's `mesos_user` (docs/volumes.md#owners)";
-
 /// Returns warnings about settings in the definition `app` that are unlikely to work as intended in `cluster`.
 pub fn warnings(app: &AppDefinition, cluster: &Cluster) -> Vec<String> {
     let (id, json) = (app.id(), app.json());
@@ -67,16 +62,6 @@ fn has_address_hook(cluster: &Cluster) -> bool {
     let package = cluster.exports.get(ADDRESS_HOOK).and_then(|exports| exports.get("package"));
     let mut agents = cluster.with_role("calico-libnetwork");
     package.is_some_and(|name| !name.is_empty()) && agents.all(|host| host.has(ADDRESS_HOOK))
-}
-
-/// A note for a new Docker app that may work on its empty volume, and then fail at its first restart.
-pub(crate) fn volume_owner(app: &AppDefinition) -> Option<String> {
-    let json = app.json();
-    let sets_owner =
-        json["user"].is_string() || ["cmd", "args"].iter().any(|key| json[key].to_string().contains("chown"));
-    (json["container"]["docker"].is_object() && app.has_volume() && !sets_owner).then(|| {
-        format!("unless {} runs as root, its container must `chown` its volume: {VOLUME_OWNER}", app.id())
-    })
 }
 
 /// Returns the names of the Docker networks that an app definition uses, apart from Docker's built-in networks. The

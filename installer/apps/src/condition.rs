@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use super::advice::VOLUME_OWNER;
 use super::places;
 use super::view::{Agent, App, Failure, Task, View};
+use super::volumes::standings::Standing;
 use model::diagnostic::{few, shortened};
 
 /// How long after a task failure its application is reported as failing.
@@ -40,7 +40,7 @@ pub enum Condition {
     /// All of its tasks are running, but one uses an empty replacement volume because the volume with its data was
     /// lost.
     Replaced,
-    /// An `apps recover` has not finished, so a task may be stopped or missing its data.
+    /// An `apps recover` or `apps move` has not finished, so a task waits for its data.
     Recovering,
 }
 
@@ -64,12 +64,19 @@ impl View {
     /// Classifies `app` as running, waiting, stuck and so on. Also returns a description of the cause, if there is a
     /// problem.
     pub fn condition(&self, app: &App) -> (Condition, Option<String>) {
-        if self.recovering.contains(&app.id) {
-            let cause = "`apps recover` has not finished; unless it is still running, run it again";
-            return (Condition::Recovering, Some(cause.to_owned()));
+        let standings = app.standings();
+        if let Some(command) = self.unfinished_copy(app) {
+            let cause = format!("`{command}` has not finished; unless it is still running, run it again");
+            return (Condition::Recovering, Some(cause));
+        }
+        if app.is_undecided() {
+            let cause =
+                "it is unknown which of its volumes has the latest data; `status` shows how to choose";
+            return (Condition::Stuck, Some(cause.to_owned()));
         }
         let (condition, cause) = self.condition_of_tasks(app);
-        let lost = few(app.tasks.iter().filter(|task| task.has_lost_volumes()).map(|task| &task.host));
+        let with_data = standings.tasks.iter().filter(|entry| entry.standing != Standing::Spare);
+        let lost = few(with_data.filter(|entry| app.has_lost(entry)).map(|entry| &entry.holder.host));
         if lost.is_empty() || app.instances == 0 {
             return (condition, cause);
         }
@@ -85,7 +92,7 @@ impl View {
         }
     }
 
-    fn condition_of_tasks(&self, app: &App) -> (Condition, Option<String>) {
+    pub(super) fn condition_of_tasks(&self, app: &App) -> (Condition, Option<String>) {
         let unreachable: Vec<&Task> = app.unreachable_tasks().collect();
         if !unreachable.is_empty() {
             let (tasks, outlook) = (of_its_tasks(&unreachable), self.outlook(app.waits_for_data()));
@@ -117,13 +124,16 @@ impl View {
                 )),
             );
         }
+        if app.is_paused {
+            return (Condition::Waiting, None);
+        }
         let running = app.tasks.iter().filter(|task| task.is_running());
         let unhealthy: Vec<&Task> = running.clone().filter(|task| task.is_healthy() == Some(false)).collect();
         let is_short = (running.clone().count() as u64) < app.instances;
         let failure = app.own_failure().filter(|_| app.instances > 0);
         let is_within = |time: &str, limit| self.since(time).is_some_and(|passed| passed < limit);
         if let Some(failure) = failure.filter(|failure| is_within(&failure.timestamp, RECENT)) {
-            return (Condition::Failing, Some(crash(app, failure)));
+            return (Condition::Failing, Some(failure.cause()));
         }
         if !unhealthy.is_empty() && !is_within(&app.version, STARTING) {
             return (
@@ -147,14 +157,14 @@ impl View {
             // A new definition does not end an outage until one of its tasks serves.
             let earlier = app.earlier_failure().filter(|last| is_within(&last.timestamp, RECENT));
             return match earlier.filter(|_| is_short && app.serving_tasks().next().is_none()) {
-                Some(failure) => (Condition::Failing, Some(crash(app, failure))),
+                Some(failure) => (Condition::Failing, Some(failure.cause())),
                 None => (Condition::Waiting, None),
             };
         }
         match failure {
             // The failure is not recent, but still explains the missing tasks: Marathon delays each relaunch longer
             // after a failure, up to an hour.
-            Some(failure) => (Condition::Failing, Some(crash(app, failure))),
+            Some(failure) => (Condition::Failing, Some(failure.cause())),
             None if app.unready() > 0 => {
                 let unready: Vec<&Task> = running.filter(|task| task.is_healthy() != Some(true)).collect();
                 (
@@ -173,6 +183,9 @@ impl View {
     /// Returns the reason why Marathon cannot launch the tasks that `app` is missing. Returns `None` if no task is
     /// missing, or if no reason is known.
     pub(super) fn obstacle(&self, app: &App) -> Option<Obstacle> {
+        if app.is_paused {
+            return None;
+        }
         // A task that is being launched will fail in the same way, so only running tasks count here.
         let running = app.tasks.iter().filter(|task| task.is_running()).count() as u64;
         if let Some(failure) = app.own_failure().filter(|_| running < app.instances || app.is_deploying())
@@ -262,13 +275,6 @@ impl Failure {
         let host = self.host.as_deref().unwrap_or("an agent");
         let message = shortened(self.message.split_whitespace().collect::<Vec<_>>().join(" "), 300);
         format!("a task failed on {host} at {}: {message}", self.timestamp)
-    }
-}
-
-fn crash(app: &App, failure: &Failure) -> String {
-    match app.is_docker() && app.has_volumes() {
-        true => format!("{}; if it cannot access its data, note that {VOLUME_OWNER}", failure.cause()),
-        false => failure.cause(),
     }
 }
 

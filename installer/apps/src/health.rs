@@ -21,7 +21,6 @@ use model::diagnostic::{few, quantity};
 const TASKS: &str = "tasks-known";
 const CONTAINERS: &str = "containers-known";
 const APPLICATIONS: &str = "applications";
-const VOLUMES: &str = "volumes-in-use";
 
 /// The names and descriptions of the application health checks.
 pub const CHECKS: &[NamedCheck] = &[
@@ -37,11 +36,7 @@ pub const CHECKS: &[NamedCheck] = &[
         about: "no cluster problem prevents a task from starting; warns if an application crashes, is \
              unhealthy or cannot be placed on any agent",
     },
-    NamedCheck {
-        name: VOLUMES,
-        about: "no application is waiting for a persistent volume that is lost or missing from its agent, and \
-             every `apps recover` has finished; warns about other unused volumes",
-    },
+    volumes::health::CHECK,
 ];
 
 /// The time allowed for agents to register with a new master, and for Marathon to learn about their tasks.
@@ -56,6 +51,7 @@ pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -
     let mut questions = View::questions(cluster, host, desired);
     questions.extend(containers_question(host, desired));
     questions.extend(store::endpoints_question(cluster, host, desired));
+    questions.extend(volumes::standings::paused_question(cluster, host));
     questions.extend(Shortages::questions(host, desired));
     if cluster.running("marathon").next().is_some() { questions } else { Vec::new() }
 }
@@ -86,8 +82,8 @@ pub fn checks(proof: &Proof<'_>) -> Vec<Finding> {
         findings.extend(addresses::held(proof, &view, master));
     }
     findings.extend(applications(&view));
-    let mut of_volumes: Vec<Finding> = view.recovering.iter().map(|app| unfinished_recovery(app)).collect();
-    of_volumes.extend(view.apps.iter().flat_map(|app| unused_volumes(proof.cluster, &view, app)));
+    let mut of_volumes =
+        Vec::from_iter(view.apps.iter().flat_map(|app| volumes::health::findings(proof.cluster, &view, app)));
     of_volumes.sort_by_key(|finding| !finding.fails());
     findings.extend(of_volumes.into_iter().take(MOST_WARNINGS));
     findings
@@ -177,8 +173,10 @@ fn containers_known(asked: &Asked<'_>, master: &Master, live: &BTreeSet<&str>) -
 fn applications(view: &View) -> Vec<Finding> {
     let finding = |app: &App| {
         let (condition, cause) = view.condition(app);
-        // Skip an app whose problem is a lost task or a lost volume, because other checks report those.
-        if matches!(condition, Condition::Lost | Condition::Replaced | Condition::Recovering) || app.is_held()
+        // Skip an app whose problem is a lost task or one of its volumes, because other checks report those.
+        if matches!(condition, Condition::Lost | Condition::Replaced | Condition::Recovering)
+            || app.is_held()
+            || app.is_undecided()
         {
             return None;
         }
@@ -214,67 +212,4 @@ fn shared_agent(app: &App) -> Option<Finding> {
     let help = "To separate them, scale down until only one runs there, run `apps recover --release`, and scale up \
         by one instance at a time. The new replicas start on empty volumes.";
     Some(Finding::new(APPLICATIONS, None, Level::Warned, seen).with_remedy(help))
-}
-
-fn unfinished_recovery(app: &str) -> Finding {
-    Finding::proof(
-        VOLUMES,
-        None,
-        false,
-        format!("the recovery of {app} is unfinished, so its task may be stopped or missing its data"),
-    )
-    .with_remedy(format!("Run `apps recover INVENTORY {app}` again."))
-}
-
-/// Reports the persistent volumes of `app` that no task is using. There are three kinds:
-///
-/// - the volume of a task that was lost with its agent;
-/// - a volume that its agent no longer has;
-/// - an orphaned volume of a running application, which is a volume that no instance is waiting for.
-///
-/// The help texts never suggest deleting data, because the tool cannot know which data is still wanted.
-fn unused_volumes(cluster: &Cluster, view: &View, app: &App) -> Vec<Finding> {
-    let finding = |task: &Task, level: Level, state: String, help: String| {
-        let host = cluster.agent(&task.host);
-        let directories = task.local_volumes.iter().map(|volume| volumes::directory(cluster, host, volume));
-        let seen = format!("the task {} {state} {}", task.id, few(directories));
-        Finding::new(VOLUMES, host.map(|host| &host.name), level, seen).with_remedy(help)
-    };
-    let recover = || {
-        format!(
-            "Recover the data with `apps recover INVENTORY {}`; add `--release` only if its host is gone for good: docs/volumes.md#a-lost-volume",
-            app.id
-        )
-    };
-    let choose = |task: &Task| {
-        format!(
-            "The volume may hold the only copy of the data. To switch the application to that data, run \
-             `apps recover INVENTORY {} --from {}`. To only release the volume, add `--release`. Neither \
-             deletes any data: docs/volumes.md#changes",
-            app.id, task.id
-        )
-    };
-    let lost = app.tasks.iter().filter(|task| task.has_lost_volumes()).map(|task| {
-        let (level, effect) =
-            if app.is_held() { (Level::Failed, "waits for") } else { (Level::Warned, "no longer uses") };
-        let state = format!("was lost with its agent, so {} {effect} the task's data in", app.id);
-        finding(task, level, state, recover())
-    });
-    let dropped = app.tasks.iter().filter(|task| view.misses_volume(task)).map(|task| {
-        let state = format!("of {} cannot start, because its agent no longer has the volume", app.id);
-        match app.missing() {
-            0 => finding(task, Level::Warned, state, choose(task)),
-            _ => finding(task, Level::Failed, state, recover()),
-        }
-    });
-    let runs = app.live_tasks().next().is_some() && !view.recovering.contains(&app.id);
-    let orphaned = app.orphaned_tasks().filter(|task| runs && !view.misses_volume(task)).map(|task| {
-        let state = format!(
-            "is stopped but still holds a volume; a restarted task of {} could be given this orphaned \
-                 volume instead of its own:",
-            app.id
-        );
-        finding(task, Level::Warned, state, choose(task))
-    });
-    lost.chain(dropped).chain(orphaned).collect()
 }

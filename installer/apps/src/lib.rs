@@ -30,7 +30,6 @@ pub(crate) mod places;
 mod probe;
 mod procedure;
 mod records;
-pub mod recovery;
 mod reliance;
 pub mod reset;
 mod samples;

@@ -9,7 +9,7 @@ use crate::definition::parse_id;
 use crate::hosts::{Hosts, PAUSE};
 use crate::view::{App, is_plain};
 use config::resolve::ClusterHost;
-use facts::{Answer, HttpRequest, Nonce, Question};
+use facts::{Answer, HttpRequest, Question};
 use model::HostName;
 use model::diagnostic::{Explain, Explanation};
 
@@ -93,12 +93,6 @@ impl Marathon {
 
     pub(crate) fn hosts(&self) -> impl Iterator<Item = &HostName> {
         self.instances.iter().map(|(host, _)| host)
-    }
-
-    /// For each instance, a command with which its host sends a request, and prints the response.
-    pub(crate) fn commands(&self, call: &Call) -> Vec<(HostName, transport::Command)> {
-        let command = |address| Question::command(&[request(address, call)], &Nonce::new(0), Duration::ZERO);
-        self.instances.iter().map(|(host, address)| (host.clone(), command(address))).collect()
     }
 
     /// Narrows the client to the first instance that responds, so that no request goes to two of them.

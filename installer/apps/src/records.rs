@@ -21,9 +21,6 @@ pub(crate) struct Records(&'static str);
 /// Temporary changes, which the next run undoes.
 pub(crate) const UNFINISHED: Records = Records("unfinished");
 
-/// Recoveries of volumes, which the next `apps recover` resumes.
-pub(crate) const RECOVERIES: Records = Records("recoveries");
-
 /// Launches that have not been seen to succeed, which the next launch of their app takes into account.
 pub(crate) const LAUNCHES: Records = Records("launches");
 

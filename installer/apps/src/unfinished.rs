@@ -44,7 +44,7 @@ pub struct Record {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "change", rename_all = "kebab-case")]
 pub enum Change {
-    /// A drain, or a copy of a volume, has scaled applications down. The record is stored on the agent and on the Marathon hosts.
+    /// A drain has scaled applications down. The record is stored on the agent and on the Marathon hosts.
     Scaled {
         /// The applications that the drain has scaled down.
         apps: Vec<Scaled>,
@@ -139,10 +139,6 @@ impl Record {
             Change::Probes(_) => "probes",
         };
         format!("{kind}-{}.json", self.host)
-    }
-
-    pub(crate) fn path(&self) -> String {
-        format!("{}/{}", UNFINISHED.directory(), self.file())
     }
 
     /// The query that stores this record.

@@ -15,9 +15,9 @@ use super::api::Call;
 use super::file::{STATUS, put_below};
 use super::places;
 use super::view::{Agent, App};
-use super::volumes::{blocks_deployment, blocks_restart, directory};
+use super::volumes::{Holder, blocks_deployment};
 use config::resolve::Cluster;
-use model::diagnostic::{Explanation, few, shortened};
+use model::diagnostic::{Explanation, shortened};
 
 /// The keys of an app definition that Marathon's request for updating a single app cannot remove.
 const STICKY_KEYS: [&str; 7] =
@@ -168,10 +168,7 @@ impl Update<'_> {
         let app = App::deserialize(self.current).unwrap_or_default();
         let surplus = self.instances().filter(|count| *count < app.instances).map(|count| app.surplus(count));
         let stopped = surplus.into_iter().flatten().map(|task| {
-            let directories = few(task
-                .local_volumes
-                .iter()
-                .map(|volume| directory(cluster, cluster.agent(&task.host), volume)));
+            let directories = Holder::of(task).paths(cluster);
             shortened(
                 format!("! the task {} on {} stops; its data stays in {directories}", task.id, task.host),
                 2000,
@@ -260,13 +257,27 @@ impl Update<'_> {
                  its cpus, mem, disk and ports cannot change either";
             return Some(Explanation::new(
                 why,
-                "launch the application under a new ID, and copy its data with `apps save` and `apps load`",
+                "launch the application under a new ID, and run `apps move INVENTORY OLD-ID NEW-ID`",
             ));
         }
         let restarts = self.restarts() || self.leaves_outdated_tasks();
         let deploys = restarts || !self.difference().is_empty();
-        let of_restart = || blocks_restart(self.current, self.instances()?).filter(|_| restarts);
-        blocks_deployment(self.current).filter(|_| deploys).or_else(of_restart)
+        blocks_deployment(self.current)
+            .filter(|_| deploys)
+            .or_else(|| self.hides_survivors().filter(|_| restarts))
+    }
+
+    /// If all tasks stop together, `volume-gate` cannot see which replicas a scale-down has left.
+    fn hides_survivors(&self) -> Option<Explanation> {
+        let (app, instances) = (App::read(self.current)?, self.instances()?);
+        let has_survivors = app.has_volumes() && app.live_tasks().next().is_some();
+        (has_survivors && (1..app.instances).contains(&instances)).then(|| {
+            Explanation::new(
+                "cannot scale down and change the application at the same time, because it would be unknown \
+                 which volumes stay in use",
+                "first apply the change with --keep-instances, then scale down separately",
+            )
+        })
     }
 
     /// Describes the changes, one line per key. Values in `env` are hidden, since they may be secrets.
@@ -410,24 +421,16 @@ mod tests {
     }
 
     #[test]
-    fn no_task_is_restarted_beside_a_spare_volume() {
+    fn a_restart_is_safe_beside_an_orphaned_volume_but_not_together_with_a_scale_down() {
         let runs = json!({"id": "db.1", "state": "TASK_RUNNING", "stagedAt": "2030-01-01T00:00:00.000Z", "localVolumes": [{}]});
-        let spare = json!({"id": "db.2", "state": "TASK_STAGING", "localVolumes": [{}]});
-        let obstacle = |tasks: &[&Value], cmd: &str, instances: u64| {
-            let current = json!({"id": "/db", "cmd": "old", "instances": 1, "tasks": tasks});
+        let orphaned = json!({"id": "db.2", "state": "TASK_STAGING", "localVolumes": [{}]});
+        let obstacle = |cmd: &str, instances: u64| {
+            let current = json!({"id": "/db", "cmd": "old", "instances": 2, "tasks": [runs, runs, orphaned]});
             let file = json!({"id": "/db", "cmd": cmd, "instances": instances});
             Update { wanted: &file.try_into().unwrap(), current: &current }.obstacle()
         };
-        assert!(
-            obstacle(&[&runs, &spare], "new", 1)
-                .unwrap()
-                .message
-                .contains("orphaned volume of the task db.2 ")
-        );
-        assert_eq!(obstacle(&[&runs], "new", 1), None);
-        assert_eq!(obstacle(&[&runs, &spare], "old", 1), None, "nothing restarts");
-        assert_eq!(obstacle(&[&runs, &spare], "new", 2), None, "each volume gets a task");
-        assert_eq!(obstacle(&[&runs, &spare], "new", 0), None, "no task starts");
+        assert!(obstacle("new", 1).unwrap().message.starts_with("cannot scale down and change"));
+        assert_eq!([obstacle("new", 2), obstacle("old", 1), obstacle("new", 0)], [None, None, None]);
     }
 
     #[test]

@@ -9,7 +9,7 @@ mod master;
 mod shortage;
 
 pub use app::App;
-pub(crate) use app::{Failure, Network, Task, Volume};
+pub(crate) use app::{Failure, Network, Task};
 pub use master::Master;
 pub(crate) use master::{Agent, Resources};
 
@@ -20,9 +20,9 @@ use jiff::Timestamp;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::records::RECOVERIES;
 use super::store::{self, Endpoint};
 use super::unfinished;
+use super::volumes::standings;
 use config::desired::{DesiredHost, HealthCheck, Probe};
 use config::resolve::{Cluster, ClusterHost};
 use facts::proof::{Asked, Proof};
@@ -57,8 +57,6 @@ pub struct View {
     pub(crate) volumes: BTreeMap<String, BTreeSet<String>>,
     /// Whether Marathon runs without a Mesos role, in which case it cannot reserve persistent volumes.
     pub(crate) has_no_role: bool,
-    /// The IDs of the applications for which an `apps recover` command was started but has not finished.
-    pub(crate) recovering: BTreeSet<String>,
     /// Empty unless the agents were queried.
     pub(crate) shortages: Shortages,
 }
@@ -70,8 +68,8 @@ impl View {
         let clock = host.runs("marathon").then(|| Question::Script(CLOCK.to_owned()));
         let agents = master_question(host, desired, AGENTS).filter(|_| marathon_role(cluster).is_some());
         let records = unfinished::is_trusted(host).then(unfinished::list);
-        let recoveries = recoveries_question(cluster, host);
-        [apps_question(host), master_question(host, desired, STATE), agents, clock, records, recoveries]
+        let gate = standings::question(cluster, host);
+        [apps_question(host), master_question(host, desired, STATE), agents, clock, records, gate]
             .into_iter()
             .flatten()
             .collect()
@@ -86,6 +84,7 @@ impl View {
         let records =
             proof.hosts.iter().filter_map(|asked| unfinished::listed(asked.answer(&unfinished::list())));
         App::mark_drained(&mut apps, &Vec::from_iter(records.flatten()));
+        standings::assign(proof, &mut apps);
         let of_masters = |path: &'static str| {
             proof.hosts.iter().filter_map(move |asked| {
                 let question = master_question(asked.host, asked.desired, path)?;
@@ -108,12 +107,6 @@ impl View {
             .map(|host| (host.agent_name.clone(), BTreeSet::new()));
         let volumes =
             of_masters(AGENTS).filter_map(read).flat_map(volumes_on_agents).chain(retired).collect();
-        let records = proof
-            .hosts
-            .iter()
-            .filter_map(|asked| asked.answer(&recoveries_question(proof.cluster, asked.host)?).text());
-        let recovering =
-            records.flat_map(|names| names.lines().filter_map(app_of_record).collect::<Vec<_>>()).collect();
         let has_no_role = marathon_role(proof.cluster).is_none();
         Some(Self {
             apps,
@@ -122,7 +115,6 @@ impl View {
             endpoints: store::endpoints(proof),
             volumes,
             has_no_role,
-            recovering,
             shortages: Shortages::of(proof),
         })
     }
@@ -169,17 +161,6 @@ pub(super) fn master_question(host: &ClusterHost, desired: &DesiredHost, path: &
     let port = host.port("mesos_master_port").filter(|_| host.runs("mesos-master"))?;
     let probe = Probe::Http { path: path.to_owned(), contains: None };
     Some(Question::of_health(&desired.secured(HealthCheck { address: host.interface(), port, probe })))
-}
-
-fn recoveries_question(cluster: &Cluster, host: &ClusterHost) -> Option<Question> {
-    let is_possible = host.runs("marathon") && marathon_role(cluster).is_some();
-    is_possible.then(|| Question::Script(format!("cd {} 2>/dev/null && ls", RECOVERIES.directory())))
-}
-
-fn app_of_record(file: &str) -> Option<String> {
-    file.strip_suffix(".json")
-        .filter(|name| is_plain(name))
-        .map(|name| format!("/{}", name.replace('_', "/")))
 }
 
 fn clock(asked: &Asked<'_>) -> Option<Timestamp> {

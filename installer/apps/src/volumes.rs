@@ -3,8 +3,16 @@
 //! An agent keeps its volumes across reboots and changes of its agent ID. However, Marathon 1.1.5 gives a volume only
 //! to the task that the volume was created for, and only if Marathon has seen that task exit. A task that is lost with
 //! its agent is replaced by a task with an empty volume (`LaunchedOnReservation` in Task.scala), which the role
-//! `volume-gate` keeps from starting. If Marathon does not know a volume's task, it destroys the volume
-//! (OfferMatcherReconciler.scala).
+//! `volume-gate` keeps from starting: it alone decides which volumes are in use. If Marathon does not know a volume's
+//! task, it destroys the volume (OfferMatcherReconciler.scala).
+
+pub(crate) mod health;
+pub mod recovery;
+mod scripts;
+pub(crate) mod standings;
+
+pub use scripts::Directory;
+pub use standings::Holder;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -13,7 +21,8 @@ use jiff::Timestamp;
 use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::view::{App, Task, View, Volume, app_of, marathon_role, task_names};
+use self::standings::{Entry, Standing};
+use super::view::{App, Task, View, app_of, marathon_role, task_names};
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
 use facts::finding::{Finding, Level};
@@ -31,7 +40,7 @@ pub const DIRECTORY_SETTING: &str = "/etc/mesos-slave/work_dir";
 /// The work directory that is searched for volumes if the file [`DIRECTORY_SETTING`] is missing.
 pub const DEFAULT_DIRECTORY: &str = "/var/lib/mesos";
 
-pub(super) const LIST: &str = include_str!("volumes.sh");
+pub(super) const LIST: &str = include_str!("volumes/list.sh");
 
 /// The script that prints when the Mesos agent got its current agent ID, as a Unix timestamp.
 const ID_SINCE: &str = r#"read -r work </etc/mesos-slave/work_dir && stat -c %Y "$work/meta/slaves/latest""#;
@@ -48,8 +57,10 @@ pub type Owners = BTreeMap<String, BTreeSet<String>>;
 pub enum Threat {
     /// The agent's tasks are lost, because the agent reboots or gets a new agent ID without being drained first.
     Undrained,
-    /// The agent is removed permanently, or moves to another work directory. In both cases, its volumes are left
-    /// behind.
+    /// The host stops being an agent. Its tasks wait until `apps recover` has copied their data.
+    Retired,
+    /// The agent moves to another work directory, or is removed from a cluster without `volume-gate`. In both cases,
+    /// its volumes are left behind.
     Left,
     /// A restore resets Marathon's state to the given time. Marathon then forgets the tasks that were created after
     /// that time, and the task exits that happened after it.
@@ -70,6 +81,12 @@ impl View {
             }
         }
         owners
+    }
+
+    /// The IDs of the volumes that have data, but belong to no replica.
+    pub fn orphaned_volumes(&self) -> BTreeSet<String> {
+        let tasks = self.apps.iter().flat_map(|app| app.standings().tasks);
+        tasks.filter(Entry::is_orphaned).flat_map(|entry| entry.holder.volumes).collect()
     }
 
     /// Whether a task is waiting for a volume that its agent no longer has. Marathon would wait forever.
@@ -96,21 +113,46 @@ pub fn missed(host: &HostName, saved: &Owners, answers: &[Answer], is_accepted: 
     (!whose.is_empty()).then(|| loss(host, seen, remedy, is_accepted))
 }
 
+/// The query for the volumes on which a task has started since `time`.
+pub fn started_since(time: Timestamp) -> Question {
+    let list = format!(
+        r#"find_agent_work_dir
+[ ! -d "$work/volumes/starts" ] || find "$work/volumes/starts" -type f -newermt @{} -printf '%f\n'"#,
+        time.as_second()
+    );
+    Question::Script(config::shell::with_functions(&list))
+}
+
+/// Reports the applications that have run on a volume that was `orphaned` at the time of a backup. A restore would return
+/// them to another. `answer` is the response to [`started_since`].
+pub fn reused(
+    host: &HostName,
+    orphaned: &BTreeSet<String>,
+    answer: &Answer,
+    is_accepted: bool,
+) -> Option<Finding> {
+    let started = answer.text()?;
+    let apps = BTreeSet::from_iter(started.lines().filter(|id| orphaned.contains(*id)).filter_map(owner));
+    let whose = shortened(commas(apps), 2000);
+    let seen = format!(
+        "since the backup, tasks of {whose} have run on volumes that were orphaned then, so after the restore \
+         Marathon would no longer use the data in these volumes"
+    );
+    (!whose.is_empty()).then(|| loss(host, seen, "Back up the data in these volumes first.", is_accepted))
+}
+
 /// Extracts the application ID from the ID of a persistent volume. For example, `shop_db#data#UUID` gives `/shop/db`.
 pub(super) fn owner(id: &str) -> Option<String> {
     Some(format!("/{}", id.split_once('#')?.0.replace('_', "/")))
 }
 
 /// Describes each volume that Marathon releases when `app` is removed, one per line.
-pub fn left_by_removal(cluster: &Cluster, app: &Value) -> Vec<String> {
-    let of_task = |task: &Task| {
-        let directories =
-            task.local_volumes.iter().map(|volume| directory(cluster, cluster.agent(&task.host), volume));
-        let line =
-            |directory| format!("the volume on {} is released; its data stays in {directory}", task.host);
-        directories.map(|directory| shortened(line(directory), 500)).collect::<Vec<_>>()
+pub(crate) fn left_by_removal(cluster: &Cluster, app: &App) -> Vec<String> {
+    let tasks = app.standings().tasks.into_iter().filter(|entry| entry.standing != Standing::Spare);
+    let line = |Entry { holder, .. }| {
+        format!("the volume on {} is released; its data stays in {}", holder.host, holder.paths(cluster))
     };
-    App::deserialize(app).unwrap_or_default().tasks.iter().flat_map(of_task).collect()
+    tasks.map(line).collect()
 }
 
 /// Reports the applications that lose volumes because a restore continues without the agent `host`.
@@ -171,46 +213,6 @@ pub fn blocks_deployment(app: &Value) -> Option<Explanation> {
     ))
 }
 
-/// Why it is unsafe to restart `app` with `instances` tasks, or `None` if it is safe. A restart is unsafe if it leaves
-/// more volumes than tasks, because a restarted task could then be given another task's volume.
-pub(super) fn blocks_restart(app: &Value, instances: u64) -> Option<Explanation> {
-    let app = App::deserialize(app).ok()?;
-    let leaves_a_volume =
-        instances > 0 && usize::try_from(instances).is_ok_and(|count| count < app.tasks.len());
-    if !leaves_a_volume || app.live_tasks().next().is_none() {
-        return None;
-    }
-    let Some(orphan) = app.orphaned_tasks().next() else {
-        let why = Explanation::new(
-            "cannot scale down and change the application at the same time, because a restarted task \
-             could be given another task's volume",
-            "first apply the change with --keep-instances, then scale down separately",
-        );
-        return (app.has_volumes() && instances < app.instances).then_some(why);
-    };
-    Some(Explanation::new(
-        format!(
-            "a restarted task could be given the orphaned volume of the task {} instead of its own volume",
-            shortened(orphan.id.clone(), 300)
-        ),
-        "run `apps recover --from TASK` to switch to that volume's data, or add --release to release the \
-         volume: docs/volumes.md#changes",
-    ))
-}
-
-/// Why a rolling restart of `app` would never finish, or could give a task another task's volume. `None` if the restart
-/// is safe.
-pub fn blocks_rolling_restart(app: &Value) -> Option<Explanation> {
-    blocks_deployment(app).or_else(|| blocks_restart(app, app["instances"].as_u64()?))
-}
-
-impl Task {
-    /// The time at which Marathon created the task's volumes.
-    pub(super) fn volumes_created(&self) -> Option<Timestamp> {
-        created(&self.local_volumes.first()?.persistence_id)
-    }
-}
-
 impl App {
     /// Returns the tasks to stop when an app with persistent volumes is scaled down to `instances`. These are the tasks
     /// with the newest volumes.
@@ -219,7 +221,7 @@ impl App {
     /// (ScalingProposition.scala of 1.1.5). After a restart, those can be the tasks with the oldest volumes.
     pub(super) fn surplus(&self, instances: u64) -> Vec<&Task> {
         let mut tasks: Vec<&Task> = self.live_tasks().filter(|task| !task.local_volumes.is_empty()).collect();
-        tasks.sort_by_key(|task| task.volumes_created());
+        tasks.sort_by_key(|task| Holder::of(task).created());
         tasks.into_iter().skip(usize::try_from(instances).unwrap_or(usize::MAX)).collect()
     }
 }
@@ -230,15 +232,20 @@ pub(crate) fn work_directory(cluster: &Cluster) -> &str {
     agents.find_map(|agent| agent.vars.get("mesos_agent_work_dir")?.as_str()).unwrap_or(DEFAULT_DIRECTORY)
 }
 
-/// The directory of a volume on its agent.
-pub(super) fn directory(cluster: &Cluster, agent: Option<&ClusterHost>, volume: &Volume) -> String {
-    let work = agent.and_then(|agent| agent.vars.get("mesos_agent_work_dir")).and_then(Value::as_str);
-    let role = marathon_role(cluster).unwrap_or("*");
-    format!(
-        "{}/volumes/roles/{role}/{}",
-        work.unwrap_or_else(|| work_directory(cluster)),
-        volume.persistence_id
-    )
+impl Holder {
+    /// The time at which Marathon created the task's volumes.
+    pub(crate) fn created(&self) -> Option<Timestamp> {
+        created(self.volumes.first()?)
+    }
+
+    /// The directories of the task's volumes on its agent, for the operator.
+    pub(crate) fn paths(&self, cluster: &Cluster) -> String {
+        let own =
+            cluster.agent(&self.host).and_then(|agent| agent.vars.get("mesos_agent_work_dir")?.as_str());
+        let (work, role) =
+            (own.unwrap_or_else(|| work_directory(cluster)), marathon_role(cluster).unwrap_or("*"));
+        shortened(few(self.volumes.iter().map(|id| format!("{work}/volumes/roles/{role}/{id}"))), 2000)
+    }
 }
 
 impl Threat {
@@ -274,6 +281,12 @@ impl Threat {
                 format!("without a drain, the tasks of {whose} may lose their volumes"),
                 "Allow the agent to be drained, or scale these applications to 0 until the agent is back.",
             ),
+            Self::Retired => {
+                let seen =
+                    format!("the tasks of {whose} stop, and their data stays in the agent's work directory");
+                let help = "Afterwards, copy it to another agent with `apps recover`: docs/volumes.md#retire-a-host.";
+                return Some(Finding::new(CHECK, Some(host), Level::Warned, seen).with_remedy(help));
+            }
             Self::Left => (
                 format!("the volumes of {whose} would be left behind in the agent's work directory"),
                 "Back up the data in these volumes first, or move it: docs/volumes.md#retire-a-host.",
@@ -286,14 +299,7 @@ impl Threat {
                 "Back up the data in these volumes first.",
             ),
         };
-        let finding = loss(host, seen, remedy, is_accepted);
-        Some(match self {
-            Self::Left if is_accepted => finding.with_remedy(
-                "Their tasks wait for their data. After removing an agent, `apps recover` copies it: \
-                 docs/volumes.md#retire-a-host.",
-            ),
-            _ => finding,
-        })
+        Some(loss(host, seen, remedy, is_accepted))
     }
 
     /// The applications that would lose one of the listed `volumes`. `tasks` are the IDs of the agent's tasks, if the
@@ -310,7 +316,7 @@ impl Threat {
             let app = owner(id)?;
             let is_hit = match self {
                 Self::Undrained => running.as_ref().is_none_or(|running| running.contains(&app)),
-                Self::Left => true,
+                Self::Retired | Self::Left => true,
                 Self::Forgotten(time) => {
                     let has_ended = running.as_ref().is_none_or(|running| !running.contains(&app));
                     let is_lost = has_ended && id_since.is_some_and(|since| since > time);
@@ -377,6 +383,21 @@ mod tests {
         };
         assert_eq!(seen(&["/shop/db"]), None);
         assert!(seen(&["/shop/db", "/notes"]).unwrap().seen.contains(" of /notes, so"));
+    }
+
+    #[test]
+    fn a_restore_names_the_applications_that_have_returned_to_an_orphaned_volume() {
+        let seen = |orphaned: &str| {
+            let started = Answer::Bytes("shop_db#data#1\nqueue#q#2\n".into());
+            reused(&"agent-1".parse().unwrap(), &[orphaned.to_owned()].into(), &started, false)
+        };
+        assert_eq!(seen("shop_db#data#3"), None);
+        assert!(seen("queue#q#2").is_some_and(|it| it.fails() && it.seen.contains(" of /queue have")));
+    }
+
+    #[test]
+    fn retiring_an_agent_needs_no_option() {
+        assert_eq!(finding(Threat::Retired, VOLUMES, false).unwrap().level, Level::Warned);
     }
 
     #[test]

@@ -66,6 +66,7 @@ pub fn plan(cluster: &Cluster, hosts: &[Candidate<'_>], source: Source, writer: 
         parts: Vec::new(),
         omitted: never_saved(cluster),
         volumes: None,
+        orphaned_volumes: Default::default(),
     };
     let mut plan = BackupPlan { manifest, steps: Vec::new(), findings: Vec::new() };
     match source {

@@ -10,7 +10,6 @@ use crate::event::Event;
 use crate::hosts::STEADY;
 use crate::marathon::MarathonError;
 use crate::records::LAUNCHES;
-use crate::recovery::file;
 use crate::view::App;
 use model::Format;
 
@@ -122,6 +121,11 @@ fn newest_version(
         }
     }
     Ok(None)
+}
+
+/// The name of an application's record.
+fn file(app: &str) -> String {
+    format!("{}.json", app.trim_start_matches('/').replace('/', "_"))
 }
 
 #[cfg(test)]

@@ -17,7 +17,8 @@ use crate::health::Condition;
 use crate::hosts::PAUSE;
 use crate::marathon::MarathonError;
 use crate::view::{App, View};
-use crate::{AppDefinition, Dependencies, Update, advice};
+use crate::volumes::blocks_deployment;
+use crate::{AppDefinition, Dependencies, Update};
 use model::diagnostic::Explanation;
 
 #[derive(Debug, Clone, Copy)]
@@ -125,7 +126,7 @@ impl Deployment {
         let Some(current) = session.marathon.definition(session.hosts, id)? else {
             return Ok(Outcome::not_found(id));
         };
-        if let Err(why) = safety::check_restart(session, &current) {
+        if let Some(why) = blocks_deployment(&current) {
             return Ok(Outcome::failed(id, why));
         }
         if session.hosts.is_cancelled() {
@@ -158,9 +159,6 @@ impl Deployment {
             return Ok(self.update(session, &Update { wanted: &wanted, current: &current }, baseline));
         }
         session.hosts.report(Event::Changes { app: id, heading: "creating the app", lines: &[] });
-        if let Some(note) = advice::volume_owner(app) {
-            session.hosts.report(Event::Note(note));
-        }
         let absent = App::default();
         let first = self.first_step(session, app, &absent, false);
         let response = self.request(session, false, &[Call::put(id, first.json(), self.options.force)])?;

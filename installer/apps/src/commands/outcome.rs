@@ -34,7 +34,8 @@ pub enum AppOutcome {
     Removed,
     /// In a dry run: the app would be created or changed.
     Differs,
-    /// In a dry run: the app matches its definition. For `recover`: the app has no lost volume.
+    /// In a dry run: the app matches its definition. For `recover`: the app has no lost volume. For
+    /// `move`: the data was moved already.
     Unchanged,
     /// Marathon has the app in a group that was launched, but the group's definition file does not list it. The app was
     /// left unchanged.

@@ -1,11 +1,15 @@
 //! `apps remove`.
 
+use std::time::Duration;
+
 use serde_json::Value;
 
+use super::gate::Request;
 use super::outcome::{AppOutcome, Outcome};
 use super::session::Session;
 use crate::api::Call;
 use crate::marathon::MarathonError;
+use crate::view::App;
 use crate::volumes::{blocks_deployment, left_by_removal};
 
 /// Removes the app with this ID. If there is no such app, removes the group with this ID and all its apps.
@@ -32,17 +36,23 @@ fn try_remove(session: &mut Session<'_>, id: &str) -> Result<Vec<Outcome>, Marat
     if !blocked.is_empty() {
         return Ok(blocked);
     }
-    marathon.call(hosts, &call)?;
+    let left = Vec::from_iter(apps.iter().map(|(id, app)| left_behind(session, id, app)));
+    session.marathon.call(session.hosts, &call)?;
     if apps.is_empty() {
         return Ok(vec![Outcome::new(AppOutcome::Removed, id, "the group had no apps")]);
     }
-    let removed = |(id, app): &(String, Value)| {
-        let stops = format!("{} is killing the app's tasks", session.marathon_name());
-        Outcome::new(
-            AppOutcome::Removed,
-            id,
-            [vec![stops], left_by_removal(session.cluster, app)].concat().join("\n"),
-        )
+    let stops = format!("{} is killing the app's tasks", session.marathon_name());
+    let removed = |((id, _), left): (&(String, Value), Vec<String>)| {
+        Outcome::new(AppOutcome::Removed, id, [vec![stops.clone()], left].concat().join("\n"))
     };
-    Ok(apps.iter().map(removed).collect())
+    Ok(apps.iter().zip(left).map(removed).collect())
+}
+
+/// Lists the directories in which the application's data remains.
+fn left_behind(session: &mut Session<'_>, id: &str, app: &Value) -> Vec<String> {
+    let mut app = App::read(app).unwrap_or_default();
+    if app.volume_sizes().next().is_some() {
+        app.gate_standings = session.gate(Request::Show, id, Duration::ZERO).ok();
+    }
+    left_by_removal(session.cluster, &app)
 }

@@ -11,6 +11,7 @@ use super::outcome::{AppOutcome, Outcome};
 use super::session::Session;
 use crate::marathon::ATTEMPTS;
 use crate::view::App;
+use crate::volumes::Holder;
 use crate::{AppDefinition, Definitions, Dependencies, Update};
 use model::diagnostic::Explanation;
 
@@ -145,7 +146,7 @@ fn force(
 /// Whether the replicas that will remain are serving. The others may refuse to start on their empty volumes.
 fn serves_oldest_volumes(session: &mut Session<'_>, good: &AppDefinition) -> bool {
     let Ok(mut app) = session.marathon.app(session.hosts, &good.id(), Duration::ZERO) else { return false };
-    app.tasks.sort_by_key(|task| task.volumes_created());
+    app.tasks.sort_by_key(|task| Holder::of(task).created());
     app.tasks.iter().take(good.instances() as usize).all(|task| app.is_serving(task))
 }
 

@@ -1,18 +1,23 @@
 //! `apps save` and `apps load`: copy a task's volumes to a file, and back into any task's.
 
 use std::io::{self, Read, Write};
-use std::time::Duration;
 
 use bytesize::ByteSize;
 
+use super::gate::Request;
 use super::outcome::{AppOutcome, CommandError, Outcome};
-use super::pause::{Pause, finish_interrupted};
+use super::pause;
 use super::session::Session;
-use super::transfer::{kibibytes, text};
+use super::transfer::{self, CopyOptions};
+use crate::api::LOCK;
 use crate::event::Event;
+use crate::view::{App, View};
 use crate::volume_file::{Index, Tally};
-use crate::volumes::work_directory;
-use model::diagnostic::{Explanation, commas};
+use crate::volumes::standings::{Entry, Standing};
+use crate::volumes::{Holder, work_directory};
+use model::diagnostic::{Explanation, few};
+
+const CHECK_APP: &str = "check the application with `apps list`";
 
 #[derive(Debug, Clone, Copy)]
 pub struct FileOptions<'a> {
@@ -21,11 +26,25 @@ pub struct FileOptions<'a> {
     pub task: Option<&'a str>,
     /// The file's name in messages.
     pub file: &'a str,
-    pub dry_run: bool,
-    /// The timeout for the task to stop or start.
-    pub timeout: Duration,
-    /// The run's unique name.
-    pub run: &'a str,
+    pub copy: CopyOptions<'a>,
+}
+
+/// The task whose volumes are copied.
+struct Selected<'a> {
+    app: &'a App,
+    holder: Holder,
+    /// Whether Marathon starts the task again.
+    returns: bool,
+}
+
+impl Selected<'_> {
+    /// The steps for the operator, around the one that is given.
+    fn describe(&self, work: String) -> Vec<String> {
+        let Holder { task, host, .. } = &self.holder;
+        let stop = self.returns.then(|| format!("stop the task {task} on {host}"));
+        let start = self.returns.then(|| "start the task again".to_owned());
+        stop.into_iter().chain([work]).chain(start).collect()
+    }
 }
 
 /// Writes a task's volumes to `output`, unless `confirm` fails. The output is complete unless the outcome is
@@ -36,31 +55,37 @@ pub fn save<E: From<CommandError>>(
     output: &mut dyn Write,
     confirm: impl FnOnce() -> Result<(), E>,
 ) -> Result<Outcome, E> {
-    let (FileOptions { app: id, file, timeout, .. }, work) = (options, work_directory(session.cluster));
-    let describe = |session: &mut Session<'_>, pause: &Pause| {
-        let sizes = pause.holder.directories(work).map(|volume| kibibytes(session, volume, &volume.size()));
+    let (FileOptions { app: id, file, copy, .. }, work) = (options, work_directory(session.cluster));
+    let describe = |session: &mut Session<'_>, selected: &Selected<'_>| {
+        let Selected { app, holder, returns } = selected;
+        // A nightly job must not replace a good file with data on which the task cannot run.
+        let is_running = app.task(&holder.task).is_some_and(|task| task.is_running());
+        if *returns && (app.is_deploying() || !is_running && app.own_failure().is_some()) {
+            return Err(Explanation::new("it is being deployed, or its task has failed", CHECK_APP));
+        }
+        let sizes =
+            holder.directories(work).map(|volume| transfer::kibibytes(session, volume, &volume.size()));
         let size = sizes.sum::<Result<u64, _>>()?;
-        Ok(pause.describe(format!("copy its volumes ({}) to {file}", ByteSize(size.saturating_mul(1024)))))
+        Ok(selected.describe(format!("copy its volumes ({}) to {file}", ByteSize(size.saturating_mul(1024)))))
     };
-    let mut copy = |session: &mut Session<'_>, pause: &Pause| {
-        let version = |session: &mut Session<'_>| {
-            Ok::<_, Explanation>(session.marathon.app(session.hosts, id, Duration::ZERO)?.version)
-        };
-        let (host, stopped, mut archives) =
-            (session.host(&pause.holder.host)?, version(session)?, Vec::new());
-        for volume in pause.holder.directories(work) {
-            let mut tally = Tally::new(output);
-            session.hosts.stream((host, &volume.send()), "read the volume", &mut io::empty(), &mut tally)?;
-            archives.push(tally.finish(volume.container_path()));
-        }
-        if version(session)? != stopped {
-            return Err("the app was changed during the copy, so its task may have run".into());
-        }
-        Index::new(id, archives).write(output).map_err(|error| Explanation::of(&error))?;
-        Ok(format!("the volumes were saved to {file}"))
+    let execute = |session: &mut Session<'_>, Selected { holder, .. }: &Selected<'_>| {
+        let host = session.host(&holder.host)?;
+        pause::during(session, holder, copy.timeout, |session| {
+            let mut archives = Vec::new();
+            for volume in holder.directories(work) {
+                let mut tally = Tally::new(output);
+                session.hosts.stream(
+                    (host, &volume.send()),
+                    "read the volume",
+                    &mut io::empty(),
+                    &mut tally,
+                )?;
+                archives.push(tally.finish(volume.container_path()));
+            }
+            Index::new(id, archives).write(output).map_err(|error| Explanation::of(&error))?;
+            Ok(format!("the volumes were saved to {file}"))
+        })
     };
-    let execute =
-        |session: &mut Session<'_>, pause: &Pause| pause.during(session, id, timeout, |it| copy(it, pause));
     run(session, options, "save", describe, confirm, execute)
 }
 
@@ -72,39 +97,31 @@ pub fn load<E: From<CommandError>>(
     (index, input): (&Index, &mut dyn Read),
     confirm: impl FnOnce() -> Result<(), E>,
 ) -> Result<Outcome, E> {
-    let FileOptions { app: id, file, timeout, run: name, .. } = options;
+    let FileOptions { file, copy: CopyOptions { timeout, run: name, .. }, .. } = options;
     let work = work_directory(session.cluster);
     let bytes: u64 = index.volumes.iter().map(|archive| archive.bytes).sum();
-    let describe = |session: &mut Session<'_>, pause: &Pause| {
-        let volumes = Vec::from_iter(pause.holder.directories(work));
-        let own = Vec::from_iter(volumes.iter().map(|volume| volume.container_path()));
+    let describe = |session: &mut Session<'_>, selected: &Selected<'_>| {
+        let Selected { app, holder, .. } = selected;
         let saved = Vec::from_iter(index.volumes.iter().map(|archive| archive.path.as_str()));
-        if own != saved && [own.len(), saved.len()] != [1, 1] {
-            return Err(Explanation::new(
-                format!("it has the volumes {}, but {file} has {}", commas(own), commas(saved)),
-                "give the application volumes with the same `containerPath`",
-            ));
-        }
-        for volume in volumes {
-            text(session, volume, "check the free space", &volume.require_room(bytes / 1024))?;
-        }
-        let upload = format!("copy {file} ({} from {}) to {}", ByteSize(bytes), index.app, pause.holder.host);
+        transfer::require_same_paths(holder, file, &saved)?;
+        transfer::require_room(session, holder, bytes / 1024)?;
+        let upload = format!("copy {file} ({} from {}) to {}", ByteSize(bytes), index.app, holder.host);
+        let cancel = app.is_deploying().then(|| "cancel the application's deployment".to_owned());
         let swap = "set the data in its volumes aside, and put the copy in its place".to_owned();
-        Ok([vec![upload], pause.describe(swap)].concat())
+        Ok([upload].into_iter().chain(cancel).chain(selected.describe(swap)).collect())
     };
-    let execute = |session: &mut Session<'_>, pause: &Pause| {
-        let host = session.host(&pause.holder.host)?;
-        for (volume, archive) in pause.holder.directories(work).zip(&index.volumes) {
+    let execute = |session: &mut Session<'_>, Selected { app, holder, .. }: &Selected<'_>| {
+        let host = session.host(&holder.host)?;
+        for (volume, archive) in holder.directories(work).zip(&index.volumes) {
             let (receive, part) =
                 (volume.receive(name, archive.bytes / 1024), &mut input.take(archive.bytes));
             session.hosts.stream((host, &receive), "copy the data", part, &mut io::sink())?;
         }
-        pause.during(session, id, timeout, |session| {
-            let volume = pause.holder.directories(work).next().ok_or("the task has no volume")?;
-            let replace = volume.replace_all(&format!("loaded-{name}"), name);
-            let asides = text(session, volume, "move the data into place", &replace)?;
-            Ok(format!("{file} was loaded, and the earlier data is on {host}, in {}", commas(asides.lines())))
-        })
+        pause::cancel_deployments(session, app, timeout)?;
+        let names = vec![format!("loaded-{name}"); holder.volumes.len()];
+        let aside =
+            pause::during(session, holder, timeout, |it| transfer::replace(it, holder, &names, name))?;
+        Ok(format!("{file} was loaded, and the earlier data is on {host}, in {aside}"))
     };
     run(session, options, "load", describe, confirm, execute)
 }
@@ -112,25 +129,66 @@ pub fn load<E: From<CommandError>>(
 /// Plans a command, shows its steps, and executes it.
 fn run<E: From<CommandError>>(
     session: &mut Session<'_>,
-    FileOptions { app: id, task, dry_run, timeout, .. }: FileOptions<'_>,
+    FileOptions { app: id, task, copy, .. }: FileOptions<'_>,
     verb: &str,
-    describe: impl FnOnce(&mut Session<'_>, &Pause) -> Result<Vec<String>, Explanation>,
+    describe: impl FnOnce(&mut Session<'_>, &Selected<'_>) -> Result<Vec<String>, Explanation>,
     confirm: impl FnOnce() -> Result<(), E>,
-    execute: impl FnOnce(&mut Session<'_>, &Pause) -> Result<Outcome, Explanation>,
+    execute: impl FnOnce(&mut Session<'_>, &Selected<'_>) -> Result<String, Explanation>,
 ) -> Result<Outcome, E> {
     let refuse = |why: Explanation| CommandError::Refused(why.prefixed(format!("cannot {verb} {id}: ")));
-    if !dry_run {
-        finish_interrupted(session, id, timeout).map_err(CommandError::Unavailable)?;
-    }
     let view = session.view().map_err(CommandError::Unavailable)?;
     let Some(app) = view.app(id) else { return Ok(Outcome::not_found(id)) };
-    let pause = Pause::plan(session, app, task).map_err(refuse)?;
-    let changes = describe(session, &pause).map_err(refuse)?;
+    let selected = select(session, &view, app, task).map_err(refuse)?;
+    let changes = describe(session, &selected).map_err(refuse)?;
     session.hosts.report(Event::Changes { app: id, heading: "plan", lines: &changes });
-    if dry_run {
+    if copy.dry_run {
         return Ok(Outcome { changes, ..Outcome::new(AppOutcome::Differs, id, "nothing was changed") });
     }
     confirm()?;
-    let outcome = execute(session, &pause).unwrap_or_else(|why| Outcome::failed(id, why));
+    let outcome = match execute(session, &selected) {
+        Ok(done) if selected.returns => {
+            pause::await_start(session, app, &[selected.holder], copy.timeout, done)
+        }
+        Ok(done) => Outcome::new(AppOutcome::Accepted, id, done),
+        Err(why) if selected.returns => {
+            Outcome::failed(id, why.and("the task starts again by itself".into()))
+        }
+        Err(why) => Outcome::failed(id, why),
+    };
     Ok(Outcome { changes, ..outcome })
+}
+
+/// Selects the application's only replica, or the task with data whose ID contains `task`.
+fn select<'a>(
+    session: &mut Session<'_>,
+    view: &View,
+    app: &'a App,
+    task: Option<&str>,
+) -> Result<Selected<'a>, Explanation> {
+    if app.is_drained {
+        return Err(Explanation::new("an unfinished drain has scaled it down", "run `apply` first"));
+    }
+    let standings = session.gate(Request::Show, &app.id, LOCK)?;
+    let with_data = Vec::from_iter(standings.tasks.iter().filter(|entry| entry.standing != Standing::Spare));
+    let is_meant = |entry: &&Entry| match task {
+        Some(part) => entry.holder.task.contains(part),
+        None => entry.standing != Standing::Orphaned,
+    };
+    let [entry] = Vec::from_iter(with_data.iter().copied().filter(is_meant))[..] else {
+        return Err(
+            match few(with_data.iter().map(|it| format!("{} on {}", it.holder.task, it.holder.host))) {
+                names if names.is_empty() => {
+                    Explanation::new("none of its tasks has run on a persistent volume", CHECK_APP)
+                }
+                names => Explanation::new(
+                    "cannot determine which task is meant",
+                    format!("choose with --task: {names}"),
+                ),
+            },
+        );
+    };
+    if view.is_gone(app, entry) {
+        return Err(Explanation::new("it has a lost volume", "run `apps recover` first"));
+    }
+    Ok(Selected { app, holder: entry.holder.clone(), returns: entry.is_replica() && app.instances > 0 })
 }

@@ -9,8 +9,7 @@ use crate::api::Info;
 use crate::event::Event;
 use crate::hosts::{Hosts, PAUSE};
 use crate::marathon::{ATTEMPTS, Marathon, MarathonError};
-use crate::records::{self, RECOVERIES};
-use crate::recovery::{self, Recovery};
+use crate::records;
 use crate::unreachable::unreachable_among;
 use crate::view::{Agent, View, apps_question};
 use config::desired::DesiredHost;
@@ -122,8 +121,8 @@ impl<'a> Session<'a> {
     /// Appends to `message` why the app is not running normally, as `apps list` would show it.
     pub(super) fn with_cause(&mut self, id: &str, message: &str) -> String {
         // That a recovery is unfinished does not explain why it is waiting.
-        let view = View { recovering: BTreeSet::new(), ..self.view().unwrap_or_default() };
-        match view.app(id).and_then(|app| view.condition(app).1) {
+        let view = self.view().unwrap_or_default();
+        match view.app(id).and_then(|app| view.condition_of_tasks(app).1) {
             Some(cause) => format!("{message}: {cause}"),
             None => message.to_owned(),
         }
@@ -134,24 +133,6 @@ impl<'a> Session<'a> {
         self.cluster.agent(name).map(|host| &host.name).ok_or_else(|| {
             Explanation::new(format!("{name} is not in the inventory"), "Add the host with `roles = []`.")
         })
-    }
-
-    /// The record of an app's unfinished recovery. Its copies differ if a run was killed while updating them, so the
-    /// one with the most progress counts.
-    pub(super) fn unfinished_recovery(&mut self, id: &str) -> Result<Option<Recovery>, Explanation> {
-        let texts = self.with_recovery_records("read", &RECOVERIES.load(&recovery::file(id)))?;
-        let copies = texts.iter().map(|text| Recovery::parse(id, text.as_bytes()));
-        let copies = copies.collect::<Result<Vec<_>, _>>()?;
-        Ok(copies.into_iter().flatten().rev().max_by_key(|record| record.targets.len()))
-    }
-
-    pub(super) fn with_recovery_records(
-        &mut self,
-        verb: &str,
-        question: &Question,
-    ) -> Result<Vec<String>, Explanation> {
-        let outputs: Result<_, _> = self.with_records(question).into_iter().collect();
-        outputs.map_err(|why| why.prefixed(format!("cannot {verb} the recovery record on ")))
     }
 
     /// Runs a query of the store on each reachable host with Marathon.
@@ -174,13 +155,33 @@ impl<'a> Session<'a> {
             if self.fail_over() {
                 return true;
             }
-            // Pauses take place on a host.
-            let pause = [Question::Script(":".to_owned())];
-            if !self.reachable.iter().any(|(host, _)| self.hosts.ask(&host.name, &pause, PAUSE).is_ok()) {
+            if !self.sleep() {
                 break;
             }
         }
         false
+    }
+
+    /// Repeats `attempt` through any instance for up to `timeout`, which outlasts an election.
+    pub(super) fn retry<T>(
+        &mut self,
+        timeout: Duration,
+        mut attempt: impl FnMut(&mut Self) -> Result<T, Explanation>,
+    ) -> Result<T, Explanation> {
+        let until = self.hosts.elapsed() + timeout;
+        loop {
+            let result = attempt(self);
+            if result.is_ok() || self.hosts.elapsed() >= until || self.hosts.is_cancelled() || !self.sleep() {
+                return result;
+            }
+            self.fail_over();
+        }
+    }
+
+    /// Pauses, which takes place on a host. Returns whether one is reachable.
+    pub(super) fn sleep(&mut self) -> bool {
+        let nothing = [Question::Script(":".to_owned())];
+        self.reachable.iter().any(|(host, _)| self.hosts.ask(&host.name, &nothing, PAUSE).is_ok())
     }
 
     pub(super) fn progress(&mut self, text: String) {

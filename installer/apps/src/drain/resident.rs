@@ -23,25 +23,15 @@ use model::diagnostic::{few, write_duration};
 pub(super) fn can_return(app: &App) -> Result<(), Stop> {
     // A lost task makes scaling down unsafe: Marathon counts it as an instance, and kills a running task in its place
     // (ScalingProposition.scala).
-    let (task, why) = if let Some(lost) = app.tasks.iter().find(|task| task.is_lost()) {
-        (
-            lost,
-            "was lost with its agent, so scaling the application down for the drain would make Marathon \
-             kill other tasks too",
-        )
-    } else if let Some(spare) = app.orphaned_tasks().next() {
-        (
-            spare,
-            "is stopped and holds an orphaned volume; after the drain, Marathon could use that volume \
-             instead of the one on this agent",
-        )
-    } else {
-        return Ok(());
-    };
+    let Some(lost) = app.tasks.iter().find(|task| task.is_lost()) else { return Ok(()) };
     Err(because(
-        &format!("the task {} of {} on {} {why}", task.id, app.id, task.host),
+        &format!(
+            "the task {} of {} on {} was lost with its agent, so scaling the application down for the drain \
+             would make Marathon kill other tasks too",
+            lost.id, app.id, lost.host
+        ),
         "Use `apps recover` to recover the task's data or to release the volume \
-         (docs/volumes.md#changes), and run the command again.",
+         (docs/volumes.md#a-lost-volume), and run the command again.",
     ))
 }
 

@@ -336,15 +336,15 @@ fn an_agent_stays_unless_marathon_has_seen_those_tasks_end() {
 }
 
 #[test]
-fn a_task_is_not_ended_that_could_come_back_on_another_volume() {
-    for (state, why) in
-        [("TASK_LOST", "was lost"), ("TASK_STAGING", "is stopped and holds an orphaned volume")]
-    {
+fn a_lost_task_prevents_a_drain_but_an_orphaned_volume_does_not() {
+    let drained = |state: &str| {
         let mut cluster = Cluster::new(&[], &resident());
         cluster.app[0]["tasks"].as_array_mut().unwrap().push(with_volume("web.0", "c", state));
-        assert!(drain(&mut cluster).starts_with(&format!("the task web.0 of /web on c {why}")));
-        assert!(cluster.done.is_empty());
-    }
+        (drain(&mut cluster), cluster.done.is_empty())
+    };
+    let (why, is_untouched) = drained("TASK_LOST");
+    assert!(why.starts_with("the task web.0 of /web on c was lost") && is_untouched, "{why}");
+    assert!(!drained("TASK_STAGING").1);
 }
 
 #[test]

@@ -8,6 +8,7 @@ use serde::de::IgnoredAny;
 
 use super::read;
 use crate::unfinished::Record;
+use crate::volumes::standings::Standings;
 use facts::Answer;
 
 /// An application with its tasks.
@@ -47,6 +48,12 @@ pub struct App {
     /// not be reported as unused, because they are needed again once the application is scaled back up.
     #[serde(skip)]
     pub is_drained: bool,
+    /// `None` unless `volume-gate` was queried and responded. See [`App::standings`].
+    #[serde(skip)]
+    pub(crate) gate_standings: Option<Standings>,
+    /// Whether a command is keeping one of its tasks from starting. Unknown unless the agents were queried.
+    #[serde(skip)]
+    pub(crate) is_paused: bool,
 }
 
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -100,8 +107,9 @@ struct Parameter {
 }
 
 #[derive(Debug, Clone, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, rename_all = "camelCase")]
 struct Mount {
+    container_path: String,
     persistent: Option<Persistent>,
 }
 
@@ -272,22 +280,24 @@ impl App {
         self.tasks.iter().any(|task| !task.local_volumes.is_empty())
     }
 
-    /// Whether a task that is lost with its volume waits for the data. templates/volume-gate/gate.py enforces this.
+    /// Whether a task that is lost with its volume waits for the data. The role `volume-gate` enforces this.
     pub(crate) fn waits_for_data(&self) -> bool {
         let relaunches = |residency: &Residency| residency.task_lost_behavior == "RELAUNCH_AFTER_TIMEOUT";
         self.has_volumes() && !self.residency.as_ref().is_some_and(relaunches)
     }
 
-    /// Whether an instance is missing because its volume is lost.
-    pub(crate) fn is_held(&self) -> bool {
-        let running = self.tasks.iter().filter(|task| task.is_running()).count() as u64;
-        self.waits_for_data() && running < self.instances && self.tasks.iter().any(Task::has_lost_volumes)
+    pub(crate) fn task(&self, id: &str) -> Option<&Task> {
+        self.tasks.iter().find(|task| task.id == id)
     }
 
-    /// The sizes in MiB of the persistent volumes in the application's definition.
-    pub(crate) fn volume_sizes(&self) -> impl Iterator<Item = f64> {
+    /// The paths and the sizes in MiB of the persistent volumes in the application's definition.
+    pub(crate) fn persistent_volumes(&self) -> impl Iterator<Item = (&str, f64)> {
         let mounts = self.container.iter().flat_map(|container| container.volumes.iter().flatten());
-        mounts.filter_map(|mount| Some(mount.persistent.as_ref()?.size))
+        mounts.filter_map(|mount| Some((mount.container_path.as_str(), mount.persistent.as_ref()?.size)))
+    }
+
+    pub(crate) fn volume_sizes(&self) -> impl Iterator<Item = f64> {
+        self.persistent_volumes().map(|(_, size)| size)
     }
 
     /// The disk space in MiB that a new task needs, with its volumes.
@@ -305,15 +315,6 @@ impl App {
             None | Some("host" | "HOST") if self.ip_address.is_none() => Network::Host,
             _ => Network::Own,
         }
-    }
-
-    /// The stopped tasks that hold an orphaned volume, which is a volume that no instance is waiting for. Scaling down
-    /// leaves such tasks behind, and so does Marathon 1.1.5 when it reserves twice for one instance. An orphaned volume
-    /// is a risk, because the next task that starts gets whichever volume is offered first
-    /// (PersistentVolumeMatcher.scala).
-    pub(crate) fn orphaned_tasks(&self) -> impl Iterator<Item = &Task> {
-        let is_settled = !self.is_deploying() && !self.is_drained;
-        self.tasks.iter().filter(move |task| task.is_suspended() && is_settled).skip(self.missing())
     }
 
     pub(crate) fn has_fixed_port(&self) -> bool {

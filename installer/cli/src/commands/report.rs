@@ -22,8 +22,8 @@ Examples:
 
 These commands record their runs: `plan`, `apply`, `reboot`, `reset`,
 `rollback`, `verify`, `backup`, `restore`, `apps launch`, `apps restart`,
-`apps recover` and `apps remove`. `status` and `validate --hosts` do not,
-because frequent monitoring runs would displace the others.
+`apps recover`, `apps move` and `apps remove`. `status` and `validate --hosts`
+do not, because frequent monitoring runs would displace the others.
 
 The last 50 runs are kept, plus ten earlier runs of `apply`, `reset` or
 `rollback`. They are stored in calico-mesos-install/runs under $XDG_STATE_HOME

@@ -165,6 +165,10 @@ pub(crate) const APPS_LOAD: &str = "\
 Examples:
   calico-mesos-install apps load inventory.toml /shop/ledger ledger.tar";
 
+pub(crate) const APPS_MOVE: &str = "\
+Examples:
+  calico-mesos-install apps move inventory.toml /shop/ledger /shop/ledger-large";
+
 pub(crate) const APPS_REMOVE: &str = "\
 Examples:
   calico-mesos-install apps remove inventory.toml stars";

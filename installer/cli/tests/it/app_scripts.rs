@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use apps::logs::{self, Reader};
-use apps::recovery::{Directory, Holder, Recovery};
 use apps::view::App;
+use apps::volumes::{Directory, Holder};
 use facts::{Answer, Question};
 use serde_json::json;
 use transport::Command;
@@ -25,6 +25,10 @@ impl Agent {
     /// Runs a script with `input`, and returns its output or its error.
     fn try_shell(&self, script: &str, input: &[u8]) -> Result<Vec<u8>, String> {
         let script = script.replace("/etc/mesos-slave/work_dir", self.0.join("setting").to_str().unwrap());
+        let script = script
+            .replace("/run/mesos-volumes", self.0.join("run").to_str().unwrap())
+            .replace("/usr/local/libexec/calico-mesos-install/launcher", "setting")
+            .replace(facts::STATE_DIR, self.0.to_str().unwrap());
         let mut bash = std::process::Command::new("bash");
         bash.args(["-c", &script]).current_dir(&self.0);
         let mut child =
@@ -55,11 +59,17 @@ const SIZE: usize = 3_000_005;
 const OLD: &str = "volumes/roles/db/db#data#old";
 const NEW: &str = "volumes/roles/db/db#data#new";
 
-fn recovery(to: &str) -> Recovery {
-    let holder = |name: &str, host: &str| json!([{"task": format!("db.{name}"), "host": host, "volumes": [format!("db#data#{name}")]}]);
-    let record = json!({"format": 1, "app": "/db", "instances": 1, "sources": holder("old", "a"), "targets": holder("new", to),
-        "released": [], "untouched": []});
-    Recovery::parse("/db", record.to_string().as_bytes()).unwrap().unwrap()
+fn holder(name: &str, volumes: &[&str]) -> Holder {
+    serde_json::from_value(json!({"task": format!("db.{name}"), "host": "a", "volumes": volumes})).unwrap()
+}
+
+fn old_and_new() -> [Holder; 2] {
+    ["old", "new"].map(|name| holder(name, &[&format!("db#data#{name}")]))
+}
+
+/// The command that puts what the run has received in place, under the name `source`.
+fn replace(holder: &Holder, run: &str, source: &str) -> Command {
+    holder.replace("unused", run, &vec![source.to_owned(); 3])
 }
 
 /// Creates both volumes, and returns a description of the old one.
@@ -93,20 +103,23 @@ fn stream(
 fn a_volume_is_copied_to_another_agent_after_a_killed_run() {
     let directory = testkit::directory::for_scripts();
     let [from, to] = ["a", "b"].map(|name| Agent::new(directory.path(), name));
-    let (content, recovery) = (fill(&from, &to), recovery("b"));
+    let (content, [source, target]) = (fill(&from, &to), old_and_new());
     // The source has lost the agent's role, and with it the setting.
     from.shell("rm setting");
-    let (old, new) = recovery.transfers(from.0.to_str().unwrap()).next().unwrap();
+    let [old, new] = [&source, &target].map(|it| it.directories(from.0.to_str().unwrap()).next().unwrap());
     assert!(from.text(&old.measure()).parse::<usize>().unwrap() > SIZE / 1024);
 
     assert!(!stream((old, new), [&from, &to], "cut", SIZE / 2));
     assert!(stream((old, new), [&from, &to], "killed", usize::MAX));
     assert_eq!(to.text(&new.state(old.id)), "pending");
-    assert!(to.run(&new.swap(old.id)).is_err(), "an unconfirmed copy is not put in place");
+    assert!(to.run(&replace(&target, "next", old.id)).is_err(), "another run's copy is not put in place");
     assert!(stream((old, new), [&from, &to], "next", usize::MAX));
-    (0..2).for_each(|_| drop(to.text(&new.accept(old.id, "next"))));
-    let aside = to.text(&new.swap(old.id));
-    assert_eq!([to.text(&new.swap(old.id)), to.text(&new.state(old.id))], [&aside, "swapped"]);
+    let aside = to.text(&replace(&target, "next", old.id));
+    assert_eq!(
+        [to.text(&replace(&target, "next", old.id)), to.text(&new.state(old.id))],
+        [aside.as_str(); 2]
+    );
+    assert_eq!(to.shell("cat run/held/db.new"), "retry", "a launch may have mounted the old directory");
     assert_eq!([described(&from, OLD), described(&to, NEW)], [content.as_str(); 2]);
     assert_eq!(
         to.shell(&format!("cat '{aside}/file'; ls -A '{aside}/..' '{aside}/../..' | grep -c spool; :")),
@@ -115,7 +128,7 @@ fn a_volume_is_copied_to_another_agent_after_a_killed_run() {
     assert_eq!(from.shell("ls -A volumes"), "roles");
 
     assert!(stream((old, new), [&from, &to], "load", usize::MAX));
-    let [aside, again] = [(); 2].map(|()| to.text(&new.replace_all("loaded", "load")));
+    let [aside, again] = [(); 2].map(|()| to.text(&replace(&target, "load", "loaded")));
     assert_eq!([described(&to, NEW), described(&to, &aside), again], [content.as_str(), &content, &aside]);
 }
 
@@ -123,11 +136,9 @@ fn a_volume_is_copied_to_another_agent_after_a_killed_run() {
 fn a_failed_load_restores_the_volumes_after_one_that_it_cannot() {
     let directory = testkit::directory::for_scripts();
     let agent = Agent::new(directory.path(), "a");
-    let holder = json!({"task": "db.1", "host": "a", "volumes": ["gone", "second", "third"]});
-    let holder: Holder = serde_json::from_value(holder).unwrap();
     agent.shell("mkdir -p volumes/roles/db/second && echo own >volumes/roles/db/second/file");
     agent.shell("mkdir -p volumes/recovered/{gone/loaded/newer,{second,third}/.spool-run/data}");
-    let replace = holder.directories("unused").next().unwrap().replace_all("loaded", "run");
+    let replace = replace(&holder("1", &["gone", "second", "third"]), "run", "loaded");
     assert!(agent.run(&replace).is_err());
     assert_eq!(agent.shell("cat volumes/roles/db/second/file"), "own");
 }
@@ -136,11 +147,9 @@ fn a_failed_load_restores_the_volumes_after_one_that_it_cannot() {
 fn a_load_that_fails_at_the_second_volume_restores_the_first() {
     let directory = testkit::directory::for_scripts();
     let agent = Agent::new(directory.path(), "a");
-    let holder = json!({"task": "db.1", "host": "a", "volumes": ["first", "second"]});
-    let holder: Holder = serde_json::from_value(holder).unwrap();
     agent.shell("mkdir -p volumes/roles/db/first && echo own >volumes/roles/db/first/file");
     agent.shell("mkdir -p volumes/recovered/{first,second}/.spool-run/data");
-    let replace = holder.directories("unused").next().unwrap().replace_all("loaded", "run");
+    let replace = replace(&holder("1", &["first", "second"]), "run", "loaded");
     assert!(agent.run(&replace).unwrap_err().contains("has no directory second"));
     assert_eq!(agent.shell("cat volumes/roles/db/first/file"), "own");
 
@@ -156,21 +165,58 @@ fn a_load_that_fails_at_the_second_volume_restores_the_first() {
 fn a_swap_on_one_agent_is_finished_after_its_first_rename() {
     let directory = testkit::directory::for_scripts();
     let agent = Agent::new(directory.path(), "a");
-    let recovery = recovery("a");
-    let (old, new) = recovery.transfers("unused").next().unwrap();
+    let [source, target] = old_and_new();
+    let [old, new] = [&source, &target].map(|it| it.directories("unused").next().unwrap());
     assert!(agent.run(&old.measure()).unwrap_err().contains("is its disk mounted?"));
     let content = fill(&agent, &agent);
     assert!(agent.run(&new.receive("run", 1 << 60).arg(old.id)).unwrap_err().contains("free up space"));
     agent.text(&new.receive("run", 1).arg(old.id));
-    agent.text(&new.accept(old.id, "run"));
 
+    // The host loses power after the first rename, and the agent then creates the volume's directory.
     let here = "volumes/recovered/db#data#new/db#data#old";
-    agent.shell(&format!("echo \"$PWD/{NEW}\" >'{here}/place' && mv '{NEW}' '{here}/newer' && mkdir '{NEW}' && touch '{NEW}/written'"));
-    assert!(agent.run(&new.swap(old.id)).is_err(), "what was written meanwhile is not deleted");
-    agent.shell(&format!("rm '{NEW}/written'"));
-    agent.text(&new.swap(old.id));
+    let power_loss = "mv() { command mv \"$@\" && if [[ ${*: -1} == */newer ]] && mkdir lost 2>/dev/null; then kill -9 $$ $BASHPID; fi; }";
+    let command = replace(&target, "run", old.id).to_shell();
+    agent.try_shell(&format!("{power_loss}; export -f mv; {command}"), &[]).unwrap_err();
+    agent.shell(&format!("mkdir '{NEW}' && touch '{NEW}/written'"));
+    let finish = "bash volumes/recovered/.unfinished-db.new";
+    assert!(agent.try_shell(finish, &[]).is_err(), "what was written meanwhile is not deleted");
+    agent.shell(&format!("rm '{NEW}/written' && {finish}"));
+    assert_eq!(agent.shell("ls -A volumes/recovered"), "db#data#new");
     assert_eq!([described(&agent, OLD), described(&agent, NEW)], [content.as_str(); 2]);
     assert_eq!(agent.shell(&format!("cat '{here}/newer/file'")), "newer");
+}
+
+#[test]
+fn a_pause_lasts_until_it_is_lifted_or_the_run_is_gone() {
+    let directory = testkit::directory::for_scripts();
+    let (agent, task) = (Agent::new(directory.path(), "a"), holder("1", &["v"]));
+    let is_paused =
+        || agent.try_shell("[ -e run/paused/db.1 ] && ! flock -n run/paused/db.1 true", &[]).is_ok();
+    assert!(agent.run(&task.pause()).unwrap_err().contains("does not hold this host's lock"));
+
+    let lock = std::fs::File::open(agent.0.join("lock")).unwrap();
+    lock.lock().unwrap();
+    agent.text(&task.pause());
+    assert!(is_paused());
+    agent.text(&task.resume());
+    assert!(!is_paused());
+    agent.text(&task.pause());
+    lock.unlock().unwrap();
+    agent.shell("flock -w 60 run/paused/db.1 true");
+}
+
+#[test]
+fn a_volume_is_not_saved_if_its_task_has_started_meanwhile() {
+    let directory = testkit::directory::for_scripts();
+    let (agent, task) = (Agent::new(directory.path(), "a"), format!("torn-{}", std::process::id()));
+    let holder = holder(&task, &["v"]);
+    agent.shell("mkdir -p volumes/roles/db/v && head -c 3M /dev/zero >volumes/roles/db/v/rows");
+    let send = holder.directories("unused").next().unwrap().send().to_shell();
+    // The reader is the task, from the first byte until the script has exited.
+    let reader = format!("head -c 1 && ! flock -n run/paused/db.{task} true && MESOS_TASK_ID=db.{task} cat");
+    let error =
+        agent.try_shell(&format!("set -o pipefail; {send} | {{ {reader}; }} >/dev/null"), &[]).unwrap_err();
+    assert!(error.contains("is running as process"), "{error}");
 }
 
 #[test]

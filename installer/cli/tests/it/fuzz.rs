@@ -13,7 +13,6 @@ use std::sync::Arc;
 
 use apps::api::{AppState, Call, Info};
 use apps::logs;
-use apps::recovery::Recovery;
 use apps::view::App;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use calico_mesos_install::journal::{Run, page};
@@ -180,7 +179,6 @@ fn answers() {
         let _ = Question::answers(&String::from_utf8_lossy(input), &nonce, &one);
         let answer = Answer::Bytes(input.to_vec());
         let _ = (answer.reached("10.0.0.1"), answer.trial(), answer.addresses());
-        let _ = Recovery::parse("/x", input);
         let app = App::read(&serde_json::json!({"id": "/x", "tasks": [{"id": "x.1"}]})).unwrap();
         for run in logs::runs(&app, std::slice::from_ref(&answer)) {
             let _ = logs::Reader::both(&run)[0].take(&answer, true);

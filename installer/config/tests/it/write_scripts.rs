@@ -8,6 +8,7 @@ mod harness;
 mod left_hosts;
 mod mesos;
 mod routing;
+mod volume_gate;
 mod zookeeper;
 
 #[test]

@@ -127,6 +127,10 @@ impl Mission for Restore<'_> {
         (self.powered_off.iter().collect(), self.restoration.volumes())
     }
 
+    fn orphaned_volumes(&self) -> Option<&BTreeSet<String>> {
+        Some(self.restoration.orphaned_volumes())
+    }
+
     fn order(&self, hosts: &[PlannedHost<'_>], rollout: Rollout) -> Graph {
         self.restoration.order(hosts, rollout)
     }

@@ -99,11 +99,13 @@ impl Run<'_> {
 
     /// The applications that have volumes on each agent. `None` if the cluster cannot have volumes, or Marathon does
     /// not respond.
-    pub(super) fn owners_of_volumes(&mut self) -> Result<Option<Owners>, RunError> {
-        if !self.may_have_volumes() {
-            return Ok(None);
-        }
-        Ok(self.view()?.map(|view| view.owners(self.options.cluster)))
+    fn owners_of_volumes(&mut self) -> Result<Option<Owners>, RunError> {
+        Ok(self.view_of_volumes()?.map(|view| view.owners(self.options.cluster)))
+    }
+
+    /// The applications. `None` if the cluster cannot have volumes, or Marathon does not respond.
+    pub(super) fn view_of_volumes(&mut self) -> Result<Option<View>, RunError> {
+        if self.may_have_volumes() { self.view() } else { Ok(None) }
     }
 
     /// Reports the applications that would lose persistent volumes if the plans were executed.
@@ -113,13 +115,28 @@ impl Run<'_> {
         }
         let is_accepted = self.skips(volumes::CHECK);
         let (mut absent, saved) = mission.abandoned_hosts();
+        let (orphaned, has_gate) = (mission.orphaned_volumes(), self.options.cluster.has("volume-gate"));
         let findings = self.on_all(|host| {
-            let Some(threat) = host.steps().and_then(|plan| mission.threat(plan, host.desired())) else {
-                return Vec::new();
+            let threat = match host.steps().and_then(|plan| mission.threat(plan, host.desired())) {
+                None => return Vec::new(),
+                Some(Threat::Retired) if !has_gate => Threat::Left,
+                Some(threat) => threat,
+            };
+            let reused = match (threat, orphaned) {
+                (Threat::Forgotten(time), Some(orphaned)) if !orphaned.is_empty() => {
+                    let answers = host.answers_to(&[volumes::started_since(time)]);
+                    answers.first().and_then(|it| volumes::reused(host.name(), orphaned, it, is_accepted))
+                }
+                _ => None,
             };
             let answers = host.answers_to(&Threat::questions(host.desired()));
             let missed = saved.and_then(|saved| volumes::missed(host.name(), saved, &answers, is_accepted));
-            threat.finding(host.name(), &answers, is_accepted).into_iter().chain(missed).collect()
+            threat
+                .finding(host.name(), &answers, is_accepted)
+                .into_iter()
+                .chain(missed)
+                .chain(reused)
+                .collect()
         })?;
         let mut findings: Vec<Finding> = findings.into_iter().flatten().collect();
         let cluster = self.options.cluster;

@@ -32,14 +32,16 @@ impl Run<'_> {
             return Ok(None);
         }
         self.refuse_any_locked()?;
-        let volumes = match source {
-            Source::Services => self.owners_of_volumes()?,
+        let view = match source {
+            Source::Services => self.view_of_volumes()?,
             Source::Copies(_) => self.ask_all(Duration::ZERO, copies::questions).map(|()| None)?,
         };
         let candidates: Vec<Candidate<'_>> = self.hosts.iter().map(candidate).collect();
         let BackupPlan { manifest, steps, findings } =
             backup::plan(self.options.cluster, &candidates, source, &writer);
-        let manifest = Manifest { volumes, ..manifest };
+        let volumes = view.as_ref().map(|view| view.owners(self.options.cluster));
+        let orphaned_volumes = view.map(|view| view.orphaned_volumes()).unwrap_or_default();
+        let manifest = Manifest { volumes, orphaned_volumes, ..manifest };
         // If an unfinished run has left temporary changes, the backup will contain them. Report that as a warning, not
         // as a failure.
         let unfinished =

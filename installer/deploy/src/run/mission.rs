@@ -1,6 +1,7 @@
 //! The interface between a run and its mission. A mission is the goal of a command such as `apply` or `reset`, and
 //! contains everything that differs between the commands that change hosts.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::{Run, RunError};
@@ -169,5 +170,10 @@ pub trait Mission: Sync {
     /// applications had volumes on each agent, if that is known from a backup.
     fn abandoned_hosts(&self) -> (Vec<&HostName>, Option<&Owners>) {
         (Vec::new(), None)
+    }
+
+    /// The IDs of the volumes that had data but no replica when the restored backup was made.
+    fn orphaned_volumes(&self) -> Option<&BTreeSet<String>> {
+        None
     }
 }

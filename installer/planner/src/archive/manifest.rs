@@ -39,6 +39,9 @@ pub struct Manifest {
     /// The applications that had persistent volumes on each agent. Absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub volumes: Option<Owners>,
+    /// The IDs of the persistent volumes that had data, but belonged to no replica. Absent if there were none.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub orphaned_volumes: BTreeSet<String>,
 }
 
 impl Manifest {

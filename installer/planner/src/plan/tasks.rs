@@ -61,7 +61,11 @@ fn reset_drain(steps: &[Step], cluster: &Cluster, desired: &DesiredHost, facts: 
 pub fn threat(plan: &HostPlan, desired: &DesiredHost) -> Option<Threat> {
     let unit = desired.unit_with_tasks()?;
     let steps = &plan.steps;
-    if leaves_volumes(unit, steps) {
+    let starts = |step: &Step| matches!(&step.action, Action::Start(start) if start.unit == unit.name);
+    if steps.iter().any(|step| stops(step, &unit.name)) && !steps.iter().any(starts) {
+        return Some(Threat::Retired);
+    }
+    if leaves_volumes(steps) {
         return Some(Threat::Left);
     }
     let reboots = steps.iter().any(|step| matches!(step.action, Action::Reboot(_)));
@@ -78,11 +82,8 @@ pub(super) fn is_drained(steps: &[Step]) -> bool {
     steps.iter().any(|step| matches!(step.action, Action::Drain(_)))
 }
 
-/// Whether the plan abandons the persistent volumes of the service's tasks. It does so if it stops the service
-/// permanently, or changes the directory in which the service keeps the volumes.
-fn leaves_volumes(unit: &ManagedUnit, steps: &[Step]) -> bool {
-    let starts = |step: &Step| matches!(&step.action, Action::Start(start) if start.unit == unit.name);
-    let stays_stopped = steps.iter().any(|step| stops(step, &unit.name)) && !steps.iter().any(starts);
+/// Whether the plan changes the directory in which the agent keeps its persistent volumes.
+fn leaves_volumes(steps: &[Step]) -> bool {
     // The volume directory does not change if the plan only creates a configuration file that names the default
     // directory. While that file is missing, for example after a reset, the default directory is used anyway.
     let keeps_default = |step: &Step| {
@@ -92,7 +93,7 @@ fn leaves_volumes(unit: &ManagedUnit, steps: &[Step]) -> bool {
             && write.file.get().content.trim() == volumes::DEFAULT_DIRECTORY)
     };
     let is_moved = !identity::changed(steps, &[volumes::DIRECTORY_SETTING.to_owned()]).is_empty();
-    stays_stopped || is_moved && !steps.iter().any(keeps_default)
+    is_moved && !steps.iter().any(keeps_default)
 }
 
 /// A reason why a restart kills tasks.

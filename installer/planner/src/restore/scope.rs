@@ -44,6 +44,11 @@ impl<'a> Restoration<'a> {
         self.manifest.volumes.as_ref()
     }
 
+    /// The volumes that had data but no replica at backup time.
+    pub fn orphaned_volumes(&self) -> &'a BTreeSet<String> {
+        &self.manifest.orphaned_volumes
+    }
+
     /// Prepares the restore of `archive` to `cluster`. `run` is the name of the current run.
     pub fn new(cluster: &'a Cluster, archive: &'a Archive, run: &'a str) -> Self {
         let mut restored: BTreeMap<_, _> =

@@ -61,7 +61,8 @@ pub(crate) fn data_outlasts_a_reboot_or_its_loss_is_named(lab: &mut Lab) {
     lab.apps("remove", &["/plain", "--yes"]).exit(0);
     the_host_of_a_database_is_retired(lab);
     a_volume_is_saved_and_loaded(lab);
-    lab.apps("remove", &["/store"]).exit(0);
+    a_database_is_moved(lab);
+    lab.apps("remove", &["/store", "/store-large"]).exit(0);
     lab.await_tasks(0);
 }
 
@@ -69,9 +70,9 @@ fn a_volume_is_saved_and_loaded(lab: &Lab) {
     let listed = lab.apps("list", &["/store"]).exit(0);
     let host = app_line(&listed)["tasks"][0]["host"].as_str().unwrap();
     let in_volume = |script: &str| lab.on(host, &format!("cd \"$({DIRECTORY})\" && {script}"));
-    let describe = "find . -mindepth 1 -printf '%p %y %m %n %l\\n' | sort && cksum rows born";
+    let describe = "find . -mindepth 1 -printf '%p %y %m %U %n %l\\n' | sort && cksum rows born";
     let saved = in_volume(&format!(
-        "head -c 3M /dev/urandom >rows && chmod 604 rows && ln rows hard && ln -s x link && {describe}"
+        "head -c 3M /dev/urandom >rows && chmod 604 rows && chown 999 rows && ln rows hard && ln -s x link && {describe}"
     ));
     let procedure = Procedure::on_page("docs/volumes.md", "save-and-load").until(lab, "apps save");
     in_volume("echo later >rows");
@@ -84,6 +85,7 @@ fn a_volume_is_saved_and_loaded(lab: &Lab) {
     save.args(["apps", "save", "inventory.toml", "/store", "--yes", "--out", "-"]).current_dir(lab.path(""));
     let mut save = save.stdout(std::process::Stdio::piped()).spawn().unwrap();
     lab.eventually_on(host, "the copy", "pgrep -f '[ ]send store[.]'");
+    lab.run("status", &["--strict"]).exit(0);
     save.kill().unwrap();
     save.wait().unwrap();
     lab.eventually_on(host, "the task", "pgrep -xf 'sleep 360002'");
@@ -91,6 +93,26 @@ fn a_volume_is_saved_and_loaded(lab: &Lab) {
     lab.apps("load", &["/store", file.as_str(), "--yes"]).exit(0);
     assert_eq!(in_volume(describe), saved);
     lab.run("status", &[]).exit(0);
+}
+
+fn a_database_is_moved(lab: &Lab) {
+    let born = |lab: &Lab| {
+        ["agent-1", "agent-2"].map(|agent| lab.try_on(agent, &format!("{BORN} 2>/dev/null")).1).concat()
+    };
+    let before = born(lab);
+    let mut larger = store(1);
+    larger["mem"] = json!(64);
+    let refused = lab.launch_file(&larger).exit(1);
+    assert!(refused.to_string().contains("apps move"), "{refused}");
+    larger["id"] = json!("/store-large");
+    lab.launch_file(&larger).exit(0);
+    Procedure::on_page("docs/volumes.md", "changes").finish(lab);
+    lab.await_tasks(1);
+    assert_eq!(born(lab), before);
+    assert_eq!(
+        app_line(&lab.apps("move", &["/store", "/store-large", "--yes"]).exit(0))["outcome"],
+        "unchanged"
+    );
 }
 
 fn a_loss_needs_an_option_of_its_own(lab: &mut Lab) {
@@ -105,7 +127,7 @@ fn a_loss_needs_an_option_of_its_own(lab: &mut Lab) {
     let hosts = lab.inventory["hosts"].as_array().unwrap().clone();
     lab.set_roles("agent-2", &[]);
     let refused = lab.run("plan", &[]).exit(4);
-    refused.assert_check("volumes", "agent-2", &["of /store would be left behind"]);
+    refused.assert_check("volumes", "agent-2", &["of /store stop", "apps recover"]);
     refused.assert_check("drain", "agent-2", &["/plain has", "to move off this agent", "UNIQUE"]);
     lab.set_hosts(hosts);
 }
@@ -150,7 +172,7 @@ fn a_lost_task_keeps_its_volume(lab: &Lab, born: &str) {
     lab.eventually_on(
         "agent-1",
         "a denied start",
-        "journalctl -b | grep -q 'empty volume store#.* waits for its data'",
+        "journalctl -b | grep -q 'volume store#.* waits for its data'",
     );
 
     let volume = lost["localVolumes"][0]["persistenceId"].as_str().unwrap();
@@ -215,15 +237,9 @@ fn no_task_gets_an_orphaned_volume(lab: &Lab, born: &str) {
     let changes = app_line(&lowered)["changes"].to_string();
     assert!(changes.contains(&format!("on agent-1 stops; its data stays in {newest}")), "{changes}");
     assert_eq!(lab.on("agent-2", BORN), other);
-    let tasks = lab.await_tasks(3);
+    lab.await_tasks(3);
     let warned = lab.run("status", &[]).exit(0);
-    warned.assert_check("volumes-in-use", "agent-1", &["could be given this orphaned volume", "only copy"]);
-    let mut edited = store(1);
-    edited["env"] = json!({"EDITION": "2"});
-    for refused in [lab.launch_file(&edited).exit(1), lab.apps("restart", &["/store"]).exit(1)] {
-        assert!(refused.to_string().contains("could be given the orphaned volume"), "{refused}");
-    }
-    assert_eq!(lab.tasks(), tasks);
+    warned.assert_check("volumes-in-use", "agent-1", &["is no longer a replica of /store", &newest]);
     lab.launch_file(&store(2)).exit(0);
     assert_eq!(lab.on("agent-1", BORN), born);
 }
@@ -241,14 +257,17 @@ fn an_interrupted_recovery_on_another_agent_is_finished(lab: &Lab) {
     lab.apps("recover", &["/store", "--yes"]).exit(4);
     lab.on(to, &format!("mv {RECOVERED} {RECOVERED}.kept && touch {RECOVERED}"));
     lab.apps("recover", &["/store", "--from", orphan["id"].as_str().unwrap(), "--yes"]).exit(1);
-    let status = lab.run("status", &[]).exit(1);
-    assert!(status.to_string().contains("the recovery of /store is unfinished"), "{status}");
-    assert_eq!(app_line(&lab.apps("list", &["/store"]).exit(0))["condition"], "recovering");
-    let refused = lab.launch_file(&store(1)).exit(1);
-    assert!(app_line(&refused)["help"].as_str().unwrap().contains("apps recover"), "{refused}");
+    lab.run("status", &[]).exit(0).assert_check(
+        "volumes-in-use",
+        orphan["host"].as_str().unwrap(),
+        &["--from"],
+    );
+    // Marathon no longer has the orphaned volume, and so cannot choose it.
+    lab.apps("restart", &["/store"]).exit(0);
+    assert_eq!(lab.on(to, BORN), born[1 - from]);
 
     lab.on(to, &format!("rm {RECOVERED}"));
-    lab.apps("recover", &["/store", "--yes"]).exit(0);
+    lab.apps("recover", &["/store", "--from", orphan["id"].as_str().unwrap(), "--yes"]).exit(0);
     lab.await_tasks(3);
     assert_eq!(lab.on(to, BORN), born[from]);
     assert_eq!(lab.on(to, &format!("cat {RECOVERED}/*/*/newer/born")), born[1 - from]);

@@ -282,6 +282,9 @@ class Tasks(dict):
             if started.returncode != 0:
                 raise Failure(started.stderr.strip())
             pid = self.wait_for_executor(task)
+            if pid is None:
+                task.launching = False
+                return
             if IS_HYBRID:
                 with open(f"/sys/fs/cgroup/systemd/{SLICE}/cgroup.procs", "w", encoding="utf-8") as processes:
                     processes.write(str(pid))
@@ -291,15 +294,22 @@ class Tasks(dict):
             with open(f"{task.folder}/go", "w", encoding="utf-8"):
                 pass
         except Exception as failure:  # An invalid definition must fail its own task only, not the agent.
-            task.note("TASK_FAILED", f"Failed to launch container: {failure}")
+            has_exited = str(failure) == "Executor terminated"
+            task.note("TASK_FAILED", str(failure) if has_exited else f"Failed to launch container: {failure}")
         task.launching = False
 
-    def wait_for_executor(self, task: Task) -> int:
-        """Returns the executor's PID, which it writes once it is in the task's network namespace."""
-        deadline = time.monotonic() + self.flags.seconds("executor_registration_timeout")
+    def wait_for_executor(self, task: Task) -> "int | None":
+        """Returns the executor's PID, which it writes once it is in the task's network namespace, or None if the task is killed first."""
+        deadline, next_look = time.monotonic() + self.flags.seconds("executor_registration_timeout"), time.monotonic() + 1
         while time.monotonic() < deadline:
             with contextlib.suppress(FileNotFoundError, ValueError):
                 return read_json(f"{task.folder}/pids/forked.pid")
+            if task.killing:
+                return None
+            if time.monotonic() > next_look:
+                if run("systemctl", "is-failed", "-q", task.unit).returncode == 0:
+                    raise Failure("Executor terminated")
+                next_look = time.monotonic() + 1
             time.sleep(0.02)
         raise Failure("Executor terminated before it registered")
 
@@ -332,12 +342,13 @@ class Tasks(dict):
         record, sandbox = task.record, task.record["sandbox"]
         line = ["systemd-run", f"--unit={task.unit}", "--remain-after-exit", *shutdown_timeout()]
         line += [f"--property=Wants={SLICE}", f"--property=After={SLICE}"] if IS_HYBRID else [f"--slice={SLICE}"]
-        line += [f"--description={task.id}", f"--setenv=MESOS_DIRECTORY={sandbox}"]
+        line += [f"--description={task.id}", f"--setenv=MESOS_DIRECTORY={sandbox}", f"--setenv=MESOS_EXECUTOR_ID={task.id}"]
         # Docker's client looks for its logins in HOME.
         line += [f"--setenv=HOME={sandbox}" if record["docker"] else f"--setenv=MESOS_TASK_ID={task.id}"]
         line += ["unshare", "--net"] if record["own_network"] else []
         # The dollar signs are doubled, or systemd would expand variables.
-        return [*line, "/bin/sh", f"{task.folder}/executor".replace("$", "$$")]
+        launcher = f"{self.flags['launcher_dir']}/mesos-{'docker-executor' if record['docker'] else 'containerizer'}"
+        return [*line, launcher, "launch", f"{task.folder}/executor".replace("$", "$$")]
 
     def watch(self):
         """Monitors the tasks; systemd is not asked about those whose processes are known to run. Never returns."""

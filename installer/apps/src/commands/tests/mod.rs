@@ -1,5 +1,7 @@
 //! The commands on a model of Marathon, with a fault at every step.
 
+mod copies;
+mod databases;
 mod deployments;
 mod model;
 mod volumes;

@@ -1,4 +1,4 @@
-//! A model of Marathon 1.1.5 with one app, `/shop/app`, and of its volumes. Time passes with each request.
+//! A model of Marathon 1.1.5 with one app, `/shop/app`. Time passes with each request.
 //!
 //! A task becomes healthy unless its command starts with `bad`, and ready unless it is `unready`. Older tasks have
 //! lower IDs, so a restart kills those first.
@@ -23,7 +23,6 @@ pub(super) enum State {
     Healthy,
     /// Only its volume is left.
     Suspended,
-    Lost,
 }
 
 #[derive(Debug, Clone)]
@@ -50,7 +49,6 @@ pub(super) struct Model {
     pub(super) other_change: Option<(Duration, Value)>,
     pub(super) tasks: BTreeMap<String, Task>,
     pub(super) are_agents_off: bool,
-    pub(super) is_delay_reset: bool,
     /// Whether `agent-2` is off. Marathon then places every second task there, and its tasks neither start nor exit.
     pub(super) is_second_agent_off: bool,
     /// The message of the last task failure, and the master's completed tasks.
@@ -61,8 +59,6 @@ pub(super) struct Model {
     /// The old tasks that the deployment in progress has yet to kill.
     deployment: Option<Vec<String>>,
     pub(super) fewest_healthy: usize,
-    /// The contents of volumes, by their task's ID, and of the directories `spool`, `copy` and `newer`.
-    pub(super) data: BTreeMap<String, String>,
 }
 
 fn status(status: u16) -> Answer {
@@ -150,7 +146,6 @@ impl Model {
         for _ in self.live().len()..self.instances() + over_capacity {
             self.launched += 1;
             let id = self.ids(&[State::Suspended]).pop().unwrap_or(format!("shop_app.{:03}", self.launched));
-            self.data.entry(id.clone()).or_default();
             let is_unlucky = self.is_second_agent_off && self.launched.is_multiple_of(2);
             let free_agent = if is_unlucky { "agent-2" } else { free_agent };
             let host = self.tasks.get(&id).map_or(free_agent, |suspended| suspended.host);
@@ -226,7 +221,6 @@ impl Model {
             let state = match task.state {
                 State::Starting | State::Healthy => "TASK_RUNNING",
                 State::Suspended => "TASK_STAGING",
-                State::Lost => "TASK_LOST",
             };
             json!({
                 "id": id, "host": task.host, "state": state, "version": version(task.version),
@@ -298,7 +292,6 @@ impl Model {
         let ids: Vec<String> = serde_json::from_value(body["ids"].clone()).unwrap_or_default();
         let is_locked = self.deployment.is_some() && !query.contains("force=true");
         match (path, query) {
-            ("/v2/queue/shop/app/delay", "") => self.is_delay_reset = true,
             ("/v2/deployments/d", "force=true") => self.deployment = None,
             ("/v2/tasks/delete", "wipe=true") => self.tasks.retain(|id, _| !ids.contains(id)),
             ("/v2/tasks/delete", "") if is_locked => {}
@@ -314,11 +307,6 @@ impl Model {
             _ => panic!("{request:?}"),
         }
         http(&json!({"version": version(self.versions.len() - 1)}))
-    }
-
-    fn rename(&mut self, from: &str, to: &str) {
-        let data = self.data.remove(from).unwrap();
-        assert_eq!(self.data.insert(to.to_owned(), data), None, "{to} was overwritten");
     }
 }
 
@@ -338,10 +326,6 @@ impl Services for Model {
                 self.tick();
                 answer
             }
-            Question::Script(script) if script.ends_with("&& ls") => {
-                let files = Vec::from_iter(self.fake.records.keys().map(|(_, file)| file.as_str()));
-                Answer::Bytes(files.join("\n").into_bytes())
-            }
             Question::Connect { address, .. }
                 if self.are_agents_off || self.is_second_agent_off && address == "10.0.0.2" =>
             {
@@ -352,37 +336,7 @@ impl Services for Model {
         }
     }
 
-    /// The operations of `volume.sh`.
-    fn execute(&mut self, _: &str, _: &str, command: &Command) -> String {
-        let words =
-            command.words().iter().map(String::as_str).skip_while(|word| !word.starts_with("shop_app."));
-        let has = |directory: &str| self.data.contains_key(directory);
-        match Vec::from_iter(words)[..] {
-            [_, "measure", ..] => return "1".to_owned(),
-            [_, "state", _] if has("copy") => return "copied".to_owned(),
-            [_, "state", _] if has("newer") => return "swapped".to_owned(),
-            [_, "state", _] => return "pending".to_owned(),
-            [volume, "list"] => return self.data.get(volume).cloned().unwrap_or_default(),
-            [volume, "send", _] => {
-                assert!(self.tasks.get(volume).is_none_or(|task| task.state == State::Suspended));
-                return self.data[volume].clone();
-            }
-            [_, "receive", ..] => {
-                _ = self.data.insert("spool".to_owned(), String::from_utf8_lossy(command.input()).into())
-            }
-            [_, "accept", ..] => self.rename("spool", "copy"),
-            [volume, "replace", ..] => {
-                assert_eq!(self.tasks[volume].state, State::Suspended);
-                self.rename(volume, &format!("aside-{}", self.data.len()));
-                self.rename("spool", volume);
-            }
-            [volume, "swap", ..] if has("copy") => {
-                assert_eq!(self.tasks[volume].state, State::Suspended);
-                self.rename(volume, "newer");
-                self.rename("copy", volume);
-            }
-            _ => {}
-        }
-        String::new()
+    fn execute(&mut self, _: &str, what: &str, _: &Command) -> String {
+        panic!("{what}")
     }
 }

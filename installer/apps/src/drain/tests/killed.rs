@@ -92,17 +92,16 @@ fn an_agent_alone_cannot_have_an_application_scaled() {
 }
 
 #[test]
-fn the_volumes_of_an_unfinished_drain_are_not_taken_for_orphans() {
+fn an_unfinished_drain_is_recognised_and_blocks_the_next() {
     let mut cluster = killed_after_the_scale_down();
-    let orphans =
-        |cluster: &mut Cluster| procedure("", "").view(cluster).unwrap().apps[0].orphaned_tasks().count();
-    assert_eq!(orphans(&mut cluster), 0);
+    let is_drained = |cluster: &mut Cluster| procedure("", "").view(cluster).unwrap().apps[0].is_drained;
+    assert!(is_drained(&mut cluster));
     let stopped = procedure("1 web.3", "1 web.3").run(&mut cluster, &Drains::default());
     assert!(
         matches!(stopped, Err(Stop::Because(why)) if why.message.starts_with("an unfinished drain has scaled down /web"))
     );
     cluster.fake.records.clear();
-    assert_eq!(orphans(&mut cluster), 2);
+    assert!(!is_drained(&mut cluster));
 }
 
 #[test]

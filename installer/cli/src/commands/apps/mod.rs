@@ -3,6 +3,7 @@
 mod launch;
 mod list;
 mod logs;
+mod move_data;
 mod recover;
 mod remove;
 mod render;
@@ -13,9 +14,13 @@ mod show;
 use camino::Utf8PathBuf;
 use clap::Subcommand;
 
+use self::session::Kind;
 use super::{Common, Exit, Failure};
+use crate::support::change::confirm;
 use crate::support::examples;
 use crate::support::host_args::HostArgs;
+use crate::support::hosts::Prepared;
+use apps::commands::CopyOptions;
 use apps::{Catalogue, Rendered, Samples, parse_id};
 use build::Release;
 use config::resolve::Cluster;
@@ -49,7 +54,7 @@ enum Verb {
     /// Perform a rolling restart of applications. Their tasks keep their volumes.
     #[command(after_long_help = examples::APPS_RESTART)]
     Restart(RestartArgs),
-    /// Recover a task's data from its lost volume. Newer data is moved aside, and nothing is deleted.
+    /// Recover a task's data from its lost or orphaned volume. Newer data is moved aside, and nothing is deleted.
     #[command(after_long_help = examples::APPS_RECOVER)]
     Recover(RecoverArgs),
     /// Save a task's persistent volumes to a file. The task is stopped for the copy.
@@ -58,6 +63,11 @@ enum Verb {
     /// Replace a task's persistent volumes with saved ones. Their data is moved aside, and nothing is deleted.
     #[command(after_long_help = examples::APPS_LOAD)]
     Load(LoadArgs),
+    /// Stop two applications, copy the volumes of one to the other, and start only the other.
+    ///
+    /// The target's data is moved aside, and the source keeps its own. Run the command again after an interruption.
+    #[command(after_long_help = examples::APPS_MOVE)]
+    Move(MoveArgs),
     /// Remove applications or groups with their tasks, and release their volumes.
     #[command(after_long_help = examples::APPS_REMOVE)]
     Remove(RemoveArgs),
@@ -210,6 +220,21 @@ struct LoadArgs {
     file: Utf8PathBuf,
 }
 
+/// Arguments of `apps move`.
+#[derive(Debug, clap::Args)]
+struct MoveArgs {
+    #[command(flatten)]
+    hosts: HostArgs,
+    /// The ID of the application that has the data.
+    #[arg(value_parser = parse_id)]
+    from: String,
+    /// The ID of the application that gets the data. It needs as many replicas and volumes.
+    #[arg(value_parser = parse_id)]
+    to: String,
+    #[command(flatten)]
+    copy: CopyArgs,
+}
+
 /// The arguments that `apps save` and `apps load` share.
 #[derive(Debug, clap::Args)]
 struct VolumeArgs {
@@ -239,6 +264,20 @@ struct CopyArgs {
     timeout: std::time::Duration,
 }
 
+impl CopyArgs {
+    fn options<'a>(&self, prepared: &'a Prepared) -> CopyOptions<'a> {
+        CopyOptions { dry_run: self.dry_run, timeout: self.timeout, run: &prepared.run }
+    }
+
+    fn kind(&self) -> Kind {
+        if self.dry_run { Kind::Inspect } else { Kind::ChangeHosts }
+    }
+
+    fn confirm(&self, common: &Common, prepared: &Prepared, question: &str) -> Result<(), Failure> {
+        if self.yes { Ok(()) } else { confirm(prepared, common.json, question) }
+    }
+}
+
 /// Arguments of `apps remove`.
 #[derive(Debug, clap::Args)]
 struct RemoveArgs {
@@ -263,6 +302,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         Verb::Recover(args) => recover::run(common, args),
         Verb::Save(args) => save_and_load::save(common, args),
         Verb::Load(args) => save_and_load::load(common, args),
+        Verb::Move(args) => move_data::run(common, args),
         Verb::Remove(args) => remove::run(common, args),
     }
 }

@@ -3,9 +3,8 @@
 use super::RecoverArgs;
 use super::session::{Kind, with_hosts};
 use crate::commands::{Common, Exit, Failure};
-use crate::support::change::confirm;
-use apps::commands::{RecoverOptions, recover};
-use apps::recovery::Choice;
+use apps::commands::recover;
+use apps::volumes::recovery::Choice;
 
 pub(super) fn run(common: &Common, args: &RecoverArgs) -> Result<Exit, Failure> {
     let (command, kind) = match args.copy.dry_run {
@@ -14,16 +13,7 @@ pub(super) fn run(common: &Common, args: &RecoverArgs) -> Result<Exit, Failure> 
     };
     let choice = Choice { from: args.from.as_deref(), into: args.into.as_deref(), release: args.release };
     with_hosts(common, &args.hosts, command, kind, |session, prepared| {
-        let options = RecoverOptions {
-            choice,
-            dry_run: args.copy.dry_run,
-            timeout: args.copy.timeout,
-            run: &prepared.run,
-        };
-        let ask = || match args.copy.yes {
-            true => Ok(()),
-            false => confirm(prepared, common.json, "No data will be deleted. Continue?"),
-        };
-        Ok(vec![recover(session, &args.app, options, ask)?])
+        let ask = || args.copy.confirm(common, prepared, "No data will be deleted. Continue?");
+        Ok(vec![recover(session, &args.app, choice, args.copy.options(prepared), ask)?])
     })
 }

@@ -2,11 +2,10 @@
 
 use std::io::{self, Write};
 
-use super::session::{Kind, with_hosts};
+use super::session::with_hosts;
 use super::{LoadArgs, SaveArgs, VolumeArgs};
 use crate::commands::{Common, Exit, Failure};
 use crate::report::Stdout;
-use crate::support::change::confirm;
 use crate::support::dash::{self, DASH};
 use crate::support::hosts::Prepared;
 use crate::support::load::check_output;
@@ -27,8 +26,8 @@ pub(super) fn save(common: &Common, SaveArgs { volume, out }: &SaveArgs) -> Resu
         check_output(&volume.hosts.inventory, "--out", Some(out))?;
         (out.as_str(), Some(Unfinished::create(out).map_err(unwritable)?))
     };
-    with_hosts(common, &volume.hosts, "apps save", volume.kind(), |session, prepared| {
-        let ask = || volume.confirm(common, prepared);
+    with_hosts(common, &volume.hosts, "apps save", volume.copy.kind(), |session, prepared| {
+        let ask = || volume.copy.confirm(common, prepared, "Continue?");
         let output: &mut dyn Write = match &file {
             Some(file) => &mut &*file,
             None => &mut Stdout,
@@ -53,23 +52,14 @@ pub(super) fn load(common: &Common, LoadArgs { volume, file }: &LoadArgs) -> Res
     };
     let mut file = opened.map_err(Failure::usage)?;
     let index = Index::verify(name, &mut file).map_err(Failure::usage)?;
-    with_hosts(common, &volume.hosts, "apps load", volume.kind(), |session, prepared| {
-        let ask = || volume.confirm(common, prepared);
+    with_hosts(common, &volume.hosts, "apps load", volume.copy.kind(), |session, prepared| {
+        let ask = || volume.copy.confirm(common, prepared, "Continue?");
         Ok(vec![commands::load(session, volume.options(name, prepared), (&index, &mut file), ask)?])
     })
 }
 
 impl VolumeArgs {
-    fn kind(&self) -> Kind {
-        if self.copy.dry_run { Kind::Inspect } else { Kind::ChangeHosts }
-    }
-
     fn options<'a>(&'a self, file: &'a str, prepared: &'a Prepared) -> FileOptions<'a> {
-        let (app, task, run) = (&self.app, self.task.as_deref(), &prepared.run);
-        FileOptions { app, task, file, dry_run: self.copy.dry_run, timeout: self.copy.timeout, run }
-    }
-
-    fn confirm(&self, common: &Common, prepared: &Prepared) -> Result<(), Failure> {
-        if self.copy.yes { Ok(()) } else { confirm(prepared, common.json, "Continue?") }
+        FileOptions { app: &self.app, task: self.task.as_deref(), file, copy: self.copy.options(prepared) }
     }
 }

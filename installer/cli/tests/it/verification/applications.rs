@@ -75,7 +75,7 @@ fn a_container_that_was_replaced_fails() {
 }
 
 /// The findings about `/db`, whose only task waits for its volume on `host`. The agent `a1` has no volume.
-fn of_waiting_task(host: &str, instances: u64, records: &str) -> Vec<(String, Level)> {
+fn of_waiting_task(host: &str, instances: u64, change: impl FnOnce(&mut World)) -> Vec<(String, Level)> {
     let mut world = World::of(&format!("{MASTERS}\nvars.marathon_options.mesos_role = \"db\""));
     let agents = json!([{"hostname": "a1", "active": true, "reserved_resources_full": {}}]);
     world.says("m2", "/state", http(&json!({"elected_time": 0.5, "slaves": agents})));
@@ -88,7 +88,7 @@ fn of_waiting_task(host: &str, instances: u64, records: &str) -> Vec<(String, Le
         http(&json!({"apps": [{"id": "/db", "instances": instances, "tasks": tasks}]})),
     );
     world.says("m3", "date +%s", text("1900000000"));
-    world.says("m1", "cd /var/lib/calico-mesos-install/recoveries 2>/dev/null && ls", text(records));
+    change(&mut world);
     let problems = world
         .checks()
         .into_iter()
@@ -100,11 +100,39 @@ fn of_waiting_task(host: &str, instances: u64, records: &str) -> Vec<(String, Le
 fn a_task_that_the_cluster_keeps_from_starting_fails() {
     let (apps, volumes) =
         (|level| ("applications".to_owned(), level), |level| ("volumes-in-use".to_owned(), level));
-    assert_eq!(of_waiting_task("a1", 1, ""), [apps(Level::Warned), volumes(Level::Failed)], "it was dropped");
-    assert_eq!(of_waiting_task("a1", 0, ""), [volumes(Level::Warned)], "no instance waits for it");
-    assert_eq!(of_waiting_task("gone", 1, ""), [apps(Level::Failed)]);
-    assert_eq!(of_waiting_task("gone", 0, "db.json.new\n"), []);
-    assert_eq!(of_waiting_task("gone", 0, "db.json\n"), [volumes(Level::Failed)], "a recovery is unfinished");
+    let plain = |host, instances| of_waiting_task(host, instances, |_| ());
+    assert_eq!(plain("a1", 1), [apps(Level::Warned), volumes(Level::Failed)], "it was dropped");
+    assert_eq!(plain("a1", 0), [volumes(Level::Warned)], "no instance waits for it");
+    assert_eq!(plain("gone", 1), [apps(Level::Failed)]);
+    assert_eq!(plain("gone", 0), []);
+
+    let by_gate = |standing: &str, is_dropped: bool, instances| {
+        let entry = json!({"task": "db.0", "host": "a1", "volumes": ["db#data#0"], "standing": standing,
+            "is_dropped": is_dropped, "is_waiting": false});
+        let standings = http(&json!({"/db": {"instances": 1, "tasks": [entry]}}));
+        of_waiting_task("gone", instances, |world| world.says("m1", "/volumes", standings))
+    };
+    assert_eq!(by_gate("replica", true, 1), [volumes(Level::Failed)], "a recovery is unfinished");
+    assert_eq!(by_gate("undecided", false, 1), [volumes(Level::Failed)]);
+    assert_eq!(by_gate("orphaned", true, 0), [volumes(Level::Warned)]);
+    assert_eq!(by_gate("spare", false, 0), []);
+}
+
+#[test]
+fn a_task_that_is_being_saved_is_no_problem() {
+    let problems = |paused: &str| {
+        let mut world = World::of(MASTERS);
+        let task = json!({"id": "db.1", "host": "a1", "state": "TASK_STAGING", "localVolumes": [{}]});
+        let failure = json!({"message": "Executor terminated", "state": "TASK_FAILED"});
+        let app = json!({"id": "/db", "instances": 1, "tasks": [task], "lastTaskFailure": failure});
+        world.says("m3", &Call::apps().path, http(&json!({"apps": [app]})));
+        let agent = world.cluster.host("a1").unwrap();
+        let questions = health::questions(&world.cluster, agent, world.desired.last().unwrap());
+        let asked = questions.iter().find(|it| format!("{it:?}").contains("paused")).unwrap();
+        world.says("a1", &super::label(asked), text(paused));
+        world.checks().into_iter().filter(|it| !it.ok && it.name == "applications").count()
+    };
+    assert_eq!([problems("db.1\n"), problems("other.1\n")], [0, 1]);
 }
 
 #[test]

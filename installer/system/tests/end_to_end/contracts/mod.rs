@@ -7,3 +7,4 @@ mod marathon;
 pub(crate) mod marathon_lb;
 mod mesos;
 pub(crate) mod mesos_dns;
+mod reservations;

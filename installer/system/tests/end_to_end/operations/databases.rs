@@ -20,7 +20,7 @@ pub(super) fn wait_for_their_data(lab: &Lab) {
     // The agent returns with a new ID, as after a long absence.
     lab.on("agent-1", "rm /var/lib/mesos/meta/slaves/latest && systemctl restart mesos-slave");
     for volume in ["shop_db#", "shop_ledger#"] {
-        let denial = format!("journalctl -b | grep -q 'empty volume {volume}.* waits for its data'");
+        let denial = format!("journalctl -b | grep -q 'volume {volume}.* waits for its data'");
         lab.eventually_on("agent-1", "a denied start", &denial);
     }
     eventually("the cache to run on its replacement volume", LIMIT, || {

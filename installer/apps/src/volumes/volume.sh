@@ -7,10 +7,13 @@
 #   .spool-RUN/    an incomplete copy
 #   SOURCE/copy/   the complete copy of a lost volume or a file, until it takes the volume's place
 #   SOURCE/newer/  what the volume had until then
+# volumes/recovered/.unfinished-TASK is a script that completes an interrupted `replace`. The agent runs it before the task starts.
 set -o pipefail
 unset TAR_OPTIONS
 umask 077
 work=$2 id=$3
+# The agent's `chown` and `launcher` read these.
+held=/run/mesos-volumes/held paused=/run/mesos-volumes/paused
 
 fail() {
     echo "$*" >&2
@@ -30,15 +33,40 @@ directory_of() {
     fail "$work/volumes/roles has no directory $1: is its disk mounted?"
 }
 
-# Mesos' health checker can outlive its task by a long time, and an executor by a few seconds.
-require_stopped() {
-    local process until=$((SECONDS + 20))
-    while process=$(grep -lsazxF "MESOS_TASK_ID=$1" /proc/[0-9]*/environ | sed 's/environ$/comm/' |
-        xargs -r grep -lsvx mesos-health-ch | cut -d / -f 3 | head -n 1); [ -n "$process" ]; do
-        [ $SECONDS -lt $until ] || fail "the task $1 is still running as process $process: kill that process"
-        sleep 0.5
+# process TASK SECONDS: prints a process of the task that is still there after this time.
+# Mesos' health checker can outlive its task by a long time. A launcher that waits for the end of a pause touches no volume.
+process() {
+    local found until=$((SECONDS + $2))
+    while found=$(grep -lsazxF "MESOS_TASK_ID=$1" /proc/[0-9]*/environ | sed 's/environ$/comm/' |
+        xargs -r grep -lsvxE 'mesos-health-ch|mesos-waiting' | cut -d / -f 3 | head -n 1); [ -n "$found" ] && [ $SECONDS -lt $until ]; do
+        sleep 0.1
     done
+    echo "$found"
 }
+
+# An executor outlives its task by a few seconds.
+require_stopped() {
+    local found
+    found=$(process "$1" "${2-20}")
+    [ -z "$found" ] || fail "the task $1 is running as process $found"
+}
+
+# Keeps the task from starting for as long as this process or one of its children lives.
+hold_pause() { mkdir -p $paused && exec 7>>"$paused/$1" && flock -s 7; }
+
+# pause TASK LOCK: keeps the task from starting until `resume`, or until the run that holds the host's lock is gone.
+pause() {
+    [ -e /usr/local/libexec/calico-mesos-install/launcher ] || fail "this agent cannot pause a task: run \`apply\` first"
+    ! flock -n "$2" true || fail "the run does not hold this host's lock: select the host, and run the command again"
+    hold_pause "$1" || exit
+    (trap '' HUP && exec flock "$2" true) </dev/null >/dev/null 2>&1 &
+}
+
+# Makes a launch that is under way fail, so that Marathon repeats it.
+relaunch() { mkdir -p $held && echo retry >"$held/$1"; }
+
+# resume TASK: also cuts short the wait of a held task.
+resume() { { [ ! -e "$held/$1" ] || relaunch "$1"; } && rm -f -- "$paused/$1"; }
 
 flush() { sync -f "$work/volumes" 2>/dev/null || sync; }
 
@@ -103,7 +131,8 @@ measure() {
     patiently du -sk -- "$directory" | cut -f 1
 }
 
-list() { directory=$(directory_of "$id") && find "$directory" -mindepth 1 -print -quit; }
+# Prints when a task last started on the volume, or 0.
+last_start() { stat -c %Y -- "$work/volumes/starts/$id" 2>/dev/null || echo 0; }
 
 # require_room KIBIBYTES
 require_room() {
@@ -111,13 +140,15 @@ require_room() {
     [ "$free" -gt "$1" ] || fail "$work/volumes has $((free / 1024)) MiB free, but the copy needs $(($1 / 1024)) MiB: free up space"
 }
 
-# state SOURCE
+# state SOURCE: prints `pending`, `copied`, or where the volume's own data is now.
 state() {
-    if [ -d "$recovered/$1/copy" ]; then echo copied; elif [ -d "$recovered/$1/newer" ]; then echo swapped; else echo pending; fi
+    if [ -d "$recovered/$1/copy" ]; then echo copied; elif [ -d "$recovered/$1/newer" ]; then echo "$recovered/$1/newer"; else echo pending; fi
 }
 
-# send TASK: prints the volume as an archive.
-send() { directory=$(directory_of "$id") && require_stopped "$1" && patiently pack "$directory"; }
+# send TASK: prints the volume as an archive. tar notices only a change of the file that it is reading.
+send() {
+    directory=$(directory_of "$id") && hold_pause "$1" && require_stopped "$1" && patiently pack "$directory" && require_stopped "$1" 1
+}
 
 # receive RUN KIBIBYTES [VOLUME]: fills the run's spool from a volume of this host, or else from an archive on standard input.
 receive() {
@@ -141,20 +172,17 @@ fill() {
     flush
 }
 
-# accept SOURCE RUN: only the tool knows whether the spool is complete, since tar accepts an archive that ends between two files.
+# accept SOURCE: only the tool knows whether the run's spool is complete, since tar accepts an archive that ends between two files.
 accept() {
     [ ! -d "$recovered/$1/copy" ] && [ ! -d "$recovered/$1/newer" ] || return 0
-    mkdir -p -- "$recovered/$1" && mv -T -- "$recovered/.spool-$2/data" "$recovered/$1/copy" && rmdir -- "$recovered/.spool-$2"
+    mkdir -p -- "$recovered/$1" && mv -T -- "$recovered/.spool-$run/data" "$recovered/$1/copy" && rmdir -- "$recovered/.spool-$run"
 }
 
-# swap SOURCE TASK: two renames, which outlive a lost connection. A power loss can come between them.
+# swap SOURCE: two renames. A power loss can come between them.
 swap() {
-    trap '' HUP PIPE
     here=$recovered/$1
     if [ -d "$here/copy" ]; then
-        [ -d "$here/newer" ] || { directory_of "$id" >"$here/place" && flush; } || exit
-        require_stopped "$2"
-        [ -d "$here/newer" ] || mv -T -- "$(<"$here/place")" "$here/newer" || exit
+        [ -d "$here/newer" ] || { directory_of "$id" >"$here/place" && flush && mv -T -- "$(<"$here/place")" "$here/newer"; } || exit
         # This replaces only an empty directory, such as one that the agent has created meanwhile.
         mv -T -- "$here/copy" "$(<"$here/place")" || exit
     fi
@@ -169,19 +197,41 @@ unswap() {
     mv -T -- "$here/newer" "$(<"$here/place")" && flush
 }
 
-# for_each FUNCTION SOURCE ARGUMENT VOLUME...: stops at the first failure.
+# for_each FUNCTION {VOLUME SOURCE}...: stops at the first failure.
 for_each() (
-    for id in "${@:4}"; do recovered=${recovered%/*}/$id && "$1" "$2" "$3" || exit; done
+    operation=$1 && shift
+    while [ $# -gt 0 ]; do
+        id=$1 recovered=$work/volumes/recovered/$1
+        "$operation" "$2" && shift 2 || exit
+    done
 )
 
-# replace SOURCE RUN TASK VOLUME...: puts the spools of all of a task's volumes in place, or of none.
+# swap_all SCRIPT {VOLUME SOURCE}...: swaps all volumes or none, and then removes the script that would repeat this.
+swap_all() {
+    local script=$1 status=0 is_whole=true
+    shift
+    for_each swap "$@" || status=1
+    # One volume that cannot be put back must not keep the others from it.
+    while [ $status != 0 ] && [ $# -gt 0 ]; do
+        for_each unswap "$1" "$2" || is_whole=false
+        shift 2
+    done
+    $is_whole && rm -f -- "$script" && flush && return $status
+}
+
+# replace RUN TASK {VOLUME SOURCE}...: puts the run's spools in place of all of a task's volumes, and prints where their data went.
+# It outlives a lost connection.
 replace() {
     trap '' HUP PIPE
-    for_each accept "$1" "$2" "${@:4}" || exit
-    for_each swap "$1" "$3" "${@:4}" && return
-    # One volume that cannot be put back must not keep the others from it.
-    for volume in "${@:4}"; do for_each unswap "$1" - "$volume"; done
-    exit 1
+    local run=$1 task=$2 directory=$work/volumes/recovered status
+    shift 2
+    hold_pause "$task" && require_stopped "$task" && for_each accept "$@" && exec 8<"$directory" && flock 8 || exit
+    { declare -f && declare -p work && printf '%q ' swap_all "$directory/.unfinished-$task" "$@"; } |
+        dd of="$directory/.draft-$task" conv=fsync status=none && mv -T -- "$directory"/.{draft,unfinished}-"$task" || exit
+    # A paused launch may have mounted the old directories, and one that begins now would remove the first mark.
+    relaunch "$task" && swap_all "$directory/.unfinished-$task" "$@"
+    status=$?
+    relaunch "$task" && return $status
 }
 
 "$@"
