@@ -3,7 +3,7 @@
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{is_from, keys};
+use super::{is_from, keys, volume_ids};
 use model::Version;
 use model::diagnostic::{Explain, Explanation, closest, quantity};
 
@@ -264,6 +264,22 @@ impl Validator {
             );
             self.wrong("/container/docker/network", why);
         }
+        // `#` separates the parts of a volume ID, so even a version that can load it would split the ID wrongly.
+        let forbidden = [volume_ids::fatal_character(marathon), '#'];
+        for (path, part) in volume_ids::parts(app) {
+            if let Some(character) = part.chars().find(|character| forbidden.contains(character)) {
+                let effect = match character == forbidden[0] {
+                    true => {
+                        "cannot load a persistent volume with it, and would stop working at its next election"
+                    }
+                    false => "can lose track of a persistent volume with it at its next election",
+                };
+                self.wrong(
+                    &path,
+                    format!("remove the `{character}` from `{part}`: Marathon {marathon} {effect}"),
+                );
+            }
+        }
         // Only Marathon's own checks take 0 for "never" (`failure` in src/health-check/main.cpp of Mesos 0.28.2).
         for (index, check) in items(&app["healthChecks"]).iter().enumerate() {
             let is_of_mesos =
@@ -272,6 +288,14 @@ impl Validator {
                 self.wrong(
                     &format!("/healthChecks/{index}/maxConsecutiveFailures"),
                     "with 0, Mesos kills the task at the first failed check; to never kill it, write 2147483647",
+                );
+            }
+            // Marathon stores the interval in 32 bits, and takes anything up to 0 for "at once" (HealthCheckActor.scala).
+            let interval = check["intervalSeconds"].as_f64();
+            if !is_of_mesos && interval.is_some_and(|it| !(1.0..=f64::from(i32::MAX)).contains(&it)) {
+                self.wrong(
+                    &format!("/healthChecks/{index}/intervalSeconds"),
+                    "must be from 1 to 2147483647, or Marathon would repeat the check without a pause",
                 );
             }
         }
@@ -388,6 +412,15 @@ mod tests {
             app.unwrap().for_marathon(&"1.1.5".parse().unwrap()).is_ok()
         };
         assert_eq!([("COMMAND", 0), ("COMMAND", 1), ("HTTP", 0)].map(is_accepted), [false, true, true]);
+    }
+
+    #[test]
+    fn a_check_that_marathon_would_repeat_without_a_pause_is_an_error() {
+        let is_accepted = |seconds: i64| {
+            let app = json!({"id": "db", "cmd": "x", "healthChecks": [{"intervalSeconds": seconds}]});
+            AppDefinition::try_from(app).unwrap().for_marathon(&"1.1.5".parse().unwrap()).is_ok()
+        };
+        assert_eq!([-1, 0, 1, 1 << 32].map(is_accepted), [false, false, true, false]);
     }
 
     #[test]

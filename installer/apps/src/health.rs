@@ -10,7 +10,7 @@ pub use super::condition::Condition;
 use super::condition::Obstacle;
 use super::view::Shortages;
 use super::view::{App, Master, Task, View, task_names};
-use super::{addresses, framework, store, volumes};
+use super::{addresses, framework, marathon_state, store, volumes};
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
 use facts::Question;
@@ -25,6 +25,7 @@ const APPLICATIONS: &str = "applications";
 /// The names and descriptions of the application health checks.
 pub const CHECKS: &[NamedCheck] = &[
     framework::CHECK,
+    marathon_state::CHECK,
     NamedCheck { name: TASKS, about: "the elected master knows every task that Marathon lists as running" },
     NamedCheck { name: CONTAINERS, about: "no container runs a task that Marathon no longer tracks" },
     NamedCheck {
@@ -49,6 +50,7 @@ const MOST_WARNINGS: usize = 20;
 /// Returns the queries that the application health checks need from `host`. Empty if the cluster has no Marathon.
 pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -> Vec<Question> {
     let mut questions = View::questions(cluster, host, desired);
+    questions.extend(marathon_state::questions(host));
     questions.extend(containers_question(host, desired));
     questions.extend(store::endpoints_question(cluster, host, desired));
     questions.extend(volumes::standings::paused_question(cluster, host));
@@ -65,15 +67,15 @@ fn containers_question(host: &ClusterHost, desired: &DesiredHost) -> Option<Ques
 /// If the failed check in `finding` may pass later without intervention, returns how long that can take after a change
 /// to the cluster. Returns `None` if waiting does not help, or if the check is not from this module.
 pub fn settles_within(finding: &Finding) -> Option<Duration> {
-    ([TASKS, CONTAINERS, addresses::HELD, APPLICATIONS].contains(&finding.name.as_str()) && finding.fails())
-        .then_some(SETTLES)
+    let settling = [TASKS, CONTAINERS, addresses::HELD, APPLICATIONS, marathon_state::CHECK.name];
+    (settling.contains(&finding.name.as_str()) && finding.fails()).then_some(SETTLES)
 }
 
 /// Evaluates the responses to the health queries. Returns no findings if there are no applications. Also returns none
 /// if Marathon does not respond, because the checks of Marathon itself report that.
 pub fn checks(proof: &Proof<'_>) -> Vec<Finding> {
-    let Some(view) = View::of(proof) else { return Vec::new() };
-    let mut findings = Vec::new();
+    let mut findings = Vec::from_iter(marathon_state::finding(proof));
+    let Some(view) = View::of(proof) else { return findings };
     if let Some(master) = &view.master {
         findings.extend(framework::finding(proof.cluster, master));
         findings.extend(tasks_known(proof, &view, master));

@@ -26,6 +26,7 @@ mod hosts;
 mod keys;
 pub mod logs;
 mod marathon;
+pub mod marathon_state;
 pub(crate) mod places;
 mod probe;
 mod procedure;
@@ -42,6 +43,7 @@ mod update;
 mod version;
 pub mod view;
 pub mod volume_file;
+mod volume_ids;
 pub mod volumes;
 
 pub use advice::{networks, warnings};

@@ -405,6 +405,7 @@ struct Health {
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct Volume {
+    #[serde(deserialize_with = "crate::volume_ids::original")]
     pub(crate) persistence_id: String,
 }
 

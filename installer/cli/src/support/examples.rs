@@ -173,6 +173,10 @@ pub(crate) const APPS_REMOVE: &str = "\
 Examples:
   calico-mesos-install apps remove inventory.toml stars";
 
+pub(crate) const APPS_REPAIR: &str = "\
+Examples:
+  calico-mesos-install apps repair inventory.toml";
+
 pub(crate) const LAB: &str = "\
 Examples:
   calico-mesos-install lab up --masters 1 --agents 2

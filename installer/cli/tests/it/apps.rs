@@ -269,3 +269,38 @@ fn definitions_are_written_and_refused_without_a_host() {
     refused(&["apps", "launch", "i.toml", "app.json"], "pass `--file app.json`");
     refused(&["apps", "launch", "i.toml", "strs-docker"], "did you mean `stars-docker`?");
 }
+
+/// In Marathon's encoding, the length 46 before an ID is the byte of a dot.
+#[test]
+#[ignore = "needs python3"]
+fn a_repair_changes_only_the_dots_in_volume_ids() {
+    let test = r##"
+from repair import repair_task
+
+uuid = b"c232ab00-9414-11ec-b3c8-9f6bdeced846"
+
+class Znode:
+    def __init__(self, app, path):
+        self.task, volume = app + b"." + uuid, b"#".join([app, path, uuid])
+        self.record = b"\n" + self.task + b"\x12\x07agent.1\n" + bytes([len(volume)]) + volume + b"\x12."
+    def get_data(self, znode):
+        return self.record, 7
+    def set_data(self, znode, record, version):
+        assert version == 7
+        self.record = record
+
+for app, path, stored in [(b"db", b"conf.d", b"\n.db#conf/d#"), (b"a.b_db", b"x", b"a/b_db#x#"), (b"db", b"data", b"db#data#")]:
+    znode = Znode(app, path)
+    before = znode.record
+    for _ in range(2):
+        assert repair_task(znode, b"/znode", znode.task) == (b"/" in stored)
+        assert stored in znode.record and znode.record.replace(b"/", b".") == before, znode.record
+        assert znode.record.count(b"/") == stored.count(b"/"), znode.record
+"##;
+    let mut python = Command::new("python3");
+    python
+        .current_dir(testkit::page::root())
+        .env("PYTHONPATH", "templates/mesos:installer/apps/src/commands");
+    let output = python.args(["-B", "-c", test]).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+}

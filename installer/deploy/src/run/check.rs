@@ -108,6 +108,7 @@ impl Run<'_> {
             self.refused_settings()?,
             self.threatened_volumes(mission)?,
             self.killed_tasks(mission)?,
+            self.fatal_election(mission),
             self.unknown_applications(),
             self.refused_drains()?,
         ]

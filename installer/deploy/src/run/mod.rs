@@ -6,6 +6,7 @@ mod applications;
 mod backup;
 mod check;
 mod confirm;
+mod elections;
 mod error;
 mod first_run;
 mod gather;

@@ -125,6 +125,24 @@ fn the_first_failures_stop_all_further_reboots() {
 }
 
 #[test]
+fn no_election_is_caused_while_marathon_cannot_load_its_tasks() {
+    let mut site = Site::new(3, 1);
+    let volumes = r#""container": {"volumes": [{"containerPath": "data", "persistent": {}}]}"#;
+    for (path, body) in [
+        ("/v2/info", r#"{"version": "1.1.5"}"#),
+        ("/v2/groups/apps", &format!(r#"[{{"id": "/db.example.org", {volumes}}}]"#)),
+        ("/v2/tasks?status=staging", "{}"),
+    ] {
+        site.bench.hosts.host("m1").lines.insert(path.to_owned(), body.to_owned());
+    }
+    let refusal = site.refusal("m2");
+    assert!(refusal.starts_with("the steps on m2 can") && refusal.ends_with("/db.example.org"), "{refusal}");
+    assert!(site.reboot("a1").unwrap().all_well());
+    site.bench.skip.insert("marathon-state");
+    assert!(site.reboot("m2").unwrap().all_well());
+}
+
+#[test]
 fn no_member_reboots_that_its_quorum_needs() {
     let site = Site::new(3, 1);
     site.bench.hosts.host("m2").units.get_mut("etcd.service").unwrap().active = "failed".to_owned();

@@ -389,6 +389,16 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         judge: Judge::Engine,
     },
     BuiltIn {
+        name: apps::marathon_state::CHECK.name,
+        about: "Marathon can load its tasks, if the run restarts or stops Marathon, ZooKeeper or a Mesos master",
+        looks_at: "Marathon's applications and tasks",
+        why: "after the election, Marathon would launch and replace no task",
+        remedy: "move each reported application to an ID and volume path without a dot",
+        level: Level::Failed,
+        commands: &[Apply, Rollback, Reboot],
+        judge: Judge::Engine,
+    },
+    BuiltIn {
         name: "tls-authority",
         about: "when the CA changes, each host trusts the new CA before it gets a certificate from that CA, \
              and keeps trusting the old CA while the old certificates are in use",

@@ -7,6 +7,7 @@ mod move_data;
 mod recover;
 mod remove;
 mod render;
+mod repair;
 mod save_and_load;
 mod session;
 mod show;
@@ -71,6 +72,9 @@ enum Verb {
     /// Remove applications or groups with their tasks, and release their volumes.
     #[command(after_long_help = examples::APPS_REMOVE)]
     Remove(RemoveArgs),
+    /// Repair and restart a Marathon that cannot load its tasks, because a volume's ID has a dot. Tasks keep running.
+    #[command(after_long_help = examples::APPS_REPAIR)]
+    Repair(HostArgs),
 }
 
 /// Arguments of `apps render`.
@@ -304,6 +308,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         Verb::Load(args) => save_and_load::load(common, args),
         Verb::Move(args) => move_data::run(common, args),
         Verb::Remove(args) => remove::run(common, args),
+        Verb::Repair(hosts) => repair::run(common, hosts),
     }
 }
 

@@ -219,3 +219,26 @@ fn an_agent_that_announces_its_address_is_registered_and_has_its_tasks() {
     assert_eq!(finding("mesos-agent-registered").level, Level::Passed);
     assert_eq!(finding("tasks-known").host.unwrap().as_str(), "a1");
 }
+
+#[test]
+fn a_marathon_that_cannot_load_its_tasks_fails_before_and_after_its_election() {
+    let of = |path: &str, lists_tasks: bool| {
+        let mut world = World::of(MASTERS);
+        let volume = json!({"containerPath": path, "persistent": {"size": 1}});
+        world.says("m3", "/v2/info", http(&json!({"version": "1.1.5"})));
+        world.says(
+            "m3",
+            "/v2/groups/apps",
+            http(&json!([{"id": "/db", "container": {"volumes": [volume]}}])),
+        );
+        if lists_tasks {
+            world.says("m3", "/v2/tasks?status=staging", http(&json!({"tasks": []})));
+        }
+        world.checks().into_iter().find(|finding| finding.name == "marathon-state").unwrap()
+    };
+    assert!(of("data", true).ok);
+    let (before, after, other) = (of("db.d", true), of("db.d", false), of("data", false));
+    assert!(before.fails() && before.seen.ends_with("the volume IDs of /db"), "{before:?}");
+    assert!(after.fails() && after.remedy.unwrap().contains("apps repair"));
+    assert!(other.fails() && other.seen.ends_with("launches and replaces none"), "{other:?}");
+}

@@ -38,7 +38,7 @@ fn curl(path: &str) -> String {
 }
 
 /// The status and the body of an answer.
-fn ask(lab: &Lab, host: &str, path: &str, options: &str) -> (u16, String) {
+pub(super) fn ask(lab: &Lab, host: &str, path: &str, options: &str) -> (u16, String) {
     let (_, said) = lab.try_on(host, &format!("{} {options} -w '\\n%{{http_code}}'", curl(path)));
     let (body, status) = said.trim().rsplit_once('\n').unwrap_or(("", said.trim()));
     (status.parse().unwrap_or(0), body.to_owned())
@@ -48,7 +48,7 @@ fn get(lab: &Lab, path: &str) -> Value {
     serde_json::from_str(&ask(lab, "master-1", path, "").1).unwrap_or_default()
 }
 
-fn put(lab: &Lab, path: &str, body: &Value) -> (u16, String) {
+pub(super) fn put(lab: &Lab, path: &str, body: &Value) -> (u16, String) {
     ask(lab, "master-1", path, &format!("-X PUT -H 'Content-Type: application/json' -d '{body}'"))
 }
 

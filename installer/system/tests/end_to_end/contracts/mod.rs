@@ -5,6 +5,7 @@
 mod calico;
 mod marathon;
 pub(crate) mod marathon_lb;
+mod marathon_state;
 mod mesos;
 pub(crate) mod mesos_dns;
 mod reservations;
