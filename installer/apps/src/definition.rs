@@ -3,7 +3,7 @@
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{is_from, keys, volume_ids};
+use super::{Reference, is_from, keys, volume_ids};
 use model::Version;
 use model::diagnostic::{Explain, Explanation, closest, quantity};
 
@@ -54,6 +54,31 @@ impl AppDefinition {
     pub fn with_instances(mut self, instances: u64) -> Self {
         self.0["instances"] = instances.into();
         self
+    }
+
+    /// Replaces each reference in `env` with its value.
+    ///
+    /// # Errors
+    /// `look_up` fails; the error lists all such references.
+    pub fn resolve(
+        &mut self,
+        mut look_up: impl FnMut(Reference<'_>) -> Result<String, Explanation>,
+    ) -> Result<(), BadDefinition> {
+        let mut validator = Validator { wrong: Vec::new() };
+        for (name, value) in self.0.get_mut("env").and_then(Value::as_object_mut).into_iter().flatten() {
+            match Reference::of(value).map(&mut look_up) {
+                Some(Ok(text)) => *value = text.into(),
+                Some(Err(why)) => {
+                    let help = why.all_help().unwrap_or_default();
+                    validator.wrong(&format!("/env/{name}"), format!("{}: {help}", why.message));
+                }
+                None => {}
+            }
+        }
+        match validator.wrong.is_empty() {
+            true => Ok(()),
+            false => Err(BadDefinition { app: format!("the app {}", self.id()), wrong: validator.wrong }),
+        }
     }
 
     /// The top-level keys of this definition that Marathon ignores, such as keys that serve as comments.
@@ -208,16 +233,17 @@ impl Validator {
             }
         }
         for key in ["env", "labels"] {
-            // The values in `env` and `labels` must be strings. In `env`, Marathon 1.2 and later also accept an object
-            // that refers to a secret.
-            let is_wrong = |value: &Value| !(value.is_string() || key == "env" && value.is_object());
+            let is_wrong =
+                |value: &Value| !(value.is_string() || key == "env" && Reference::of(value).is_some());
             for (name, value) in
                 app[key].as_object().into_iter().flatten().filter(|(_, value)| is_wrong(value))
             {
-                let why = if value.is_null() {
-                    "must be a string"
-                } else {
-                    "must be a string: put the value in double quotes"
+                let why = match value {
+                    Value::Null => "must be a string",
+                    Value::Object(_) if key == "env" => {
+                        r#"must be a string, {"env": "NAME"} or {"secret": "name"}"#
+                    }
+                    _ => "must be a string: put the value in double quotes",
                 };
                 self.wrong(&format!("/{key}/{name}"), why);
             }

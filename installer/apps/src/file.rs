@@ -4,6 +4,7 @@
 use serde_json::{Map, Value};
 
 use super::definition::parse_id;
+use super::references::placeholder_warnings;
 use super::{AppDefinition, BadDefinition, Dependencies, keys};
 use model::diagnostic::closest;
 
@@ -35,6 +36,8 @@ pub struct Definitions {
     /// Notes for the operator, one for each key in the files that Marathon ignores, such as a key that serves as a
     /// comment.
     pub notes: Vec<String>,
+    /// Warnings about values that were probably meant to be expanded.
+    pub warnings: Vec<String>,
 }
 
 impl Definitions {
@@ -92,6 +95,7 @@ impl Definitions {
         let id = app.id();
         self.add_dependencies(&id, &dependencies);
         self.notes.extend(app.ignored_keys().map(|key| ignored(key, &format!("the app {id}"))));
+        self.warnings.extend(placeholder_warnings(&id, app.json()));
         self.apps.push(app);
         Ok(())
     }

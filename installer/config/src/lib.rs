@@ -3,6 +3,7 @@
 //! Start with [`inventory`] and [`roles`], the files that people write. [`resolve`] combines them, and [`render`]
 //! produces the [`desired`] state of each host. Everything except the loaders is pure: equal input gives equal output.
 
+pub mod app_secrets;
 mod as_number;
 pub mod client;
 pub mod desired;

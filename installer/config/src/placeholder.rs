@@ -3,7 +3,7 @@
 use model::diagnostic::{Diagnostic, Diagnostics, Kind, Table, Value};
 
 /// Whether the whole text is `${…}`.
-fn is_whole(text: &str) -> bool {
+pub(crate) fn is_whole(text: &str) -> bool {
     let inner = text.strip_prefix("${").and_then(|rest| rest.strip_suffix('}'));
     inner.is_some_and(|inner| !inner.is_empty() && !inner.contains('$'))
 }

@@ -6,7 +6,8 @@
 
 mod file;
 
-use std::ffi::OsString;
+pub use self::file::is_variable_name;
+
 use std::io;
 
 use base64::Engine as _;
@@ -16,6 +17,7 @@ use local::{Exposed, read_private};
 use secrecy::ExposeSecret as _;
 
 use self::file::{FORMAT, Given, Line};
+use crate::app_secrets::Environment;
 use crate::drafts::Draft;
 use crate::inventory::{Inventory, others_with_secrets};
 use crate::owners::{self, Kept, Shared};
@@ -65,9 +67,6 @@ impl Explain for SecretsError {
         }
     }
 }
-
-/// Looks up an environment variable.
-type Environment<'a> = &'a dyn Fn(&str) -> Option<OsString>;
 
 /// Loads the secrets of the cluster's roles. With [`Access::Issue`], missing secrets are generated and queued in
 /// `cluster.drafts` to be saved later. Otherwise missing secrets stay empty.
@@ -121,7 +120,9 @@ fn load_with(
     {
         return Err(SecretsError::Exposed(exposed));
     }
-    cluster.secrets = file::values(&lines, cluster, access, environment).map_err(wrong)?;
+    let (secrets, of_apps) = file::values(&lines, cluster, access, environment).map_err(wrong)?;
+    (cluster.secrets, cluster.app_secrets.entries) = (secrets, of_apps);
+    cluster.app_secrets.file = Some(path.clone());
     // Require the registry passwords, with one exception: a read-only command does not need them while the secrets file
     // is missing or empty.
     if access == Access::Issue || !text.is_empty() {

@@ -18,6 +18,9 @@ use config::resolve::Cluster;
 /// often common words.
 const MIN_FRAGMENT_LEN: usize = 8;
 
+/// A shorter value of an application, such as a port, would also match unrelated text.
+const MIN_APP_SECRET_LEN: usize = 6;
+
 /// Removes the secrets of a cluster from texts.
 pub struct Redactor {
     /// The known secrets, longest first, because one can contain another.
@@ -33,7 +36,15 @@ impl std::fmt::Debug for Redactor {
 impl Redactor {
     /// Creates a redactor for text about the whole cluster.
     pub fn new(cluster: &Cluster) -> Self {
-        Self::of(cluster.secrets.values().flat_map(|secret| spellings(secret.expose_secret())).collect())
+        let own = cluster.secrets.values().flat_map(|secret| spellings(secret.expose_secret()));
+        Self::of(own.chain(Self::for_apps(cluster).known).collect())
+    }
+
+    /// Creates a redactor for the known secrets of applications. A secret such as a key can have several lines, which
+    /// appear separately in a task's output.
+    pub fn for_apps(cluster: &Cluster) -> Self {
+        let parts = cluster.app_secrets.values().flat_map(|secret| secret.lines().chain([secret]));
+        Self::of(parts.filter(|part| part.len() >= MIN_APP_SECRET_LEN).flat_map(spellings).collect())
     }
 
     /// Creates a redactor for a host's logs.
@@ -67,13 +78,18 @@ impl Redactor {
     }
 
     pub fn redact(&self, text: &str) -> String {
+        secret_forms::hide(self.redact_known(text))
+    }
+
+    /// Removes only the known secrets, and nothing that merely looks like one.
+    pub fn redact_known(&self, text: &str) -> String {
         let mut text = text.to_owned();
         for secret in &self.known {
             if text.contains(secret) {
                 text = text.replace(secret, MARK);
             }
         }
-        secret_forms::hide(text)
+        text
     }
 }
 

@@ -58,22 +58,25 @@ pub(crate) fn open_backup<'f>(
         return Ok((Archive::open(file)?, file.as_str()));
     }
     let name = "standard input";
-    Ok((Archive::receive(name, reserve_input(inventory)?)?, name))
+    Ok((Archive::receive(name, reserve_input(inventory, "the backup")?)?, name))
 }
 
-/// Reserves standard input for a backup.
-pub(crate) fn reserve_input(inventory: &Utf8Path) -> Result<std::io::StdinLock<'static>, Failure> {
+/// Reserves standard input for `what`, such as "the backup".
+pub(crate) fn reserve_input(
+    inventory: &Utf8Path,
+    what: &str,
+) -> Result<std::io::StdinLock<'static>, Failure> {
     if inventory.as_str() == DASH {
         return Err(Failure::usage(Explanation::new(
-            "the inventory and the backup cannot both come from standard input",
+            format!("the inventory and {what} cannot both come from standard input"),
             "Pass the inventory as a file.",
         )));
     }
     let stdin = std::io::stdin();
     if stdin.is_terminal() {
         return Err(Failure::usage(Explanation::new(
-            "cannot read the backup from standard input (`-`), because it is a terminal",
-            "Pipe the backup in from a program such as age or gpg, or specify a file.",
+            format!("cannot read {what} from standard input (`-`), because it is a terminal"),
+            format!("Pipe {what} in from a program such as age or gpg, or specify a file."),
         )));
     }
     Ok(stdin.lock())

@@ -1,5 +1,6 @@
 //! `init`, `validate` and `render` from the command line: exit statuses, both output streams, files.
 
+mod app_secrets;
 mod files;
 mod include;
 mod registries;

@@ -103,6 +103,7 @@ impl Resolved {
             },
             external: BTreeMap::new(),
             secrets: BTreeMap::new(),
+            app_secrets: Default::default(),
             origin: crate::receipt::Origin::current(None),
             copies: Vec::new(),
             notes: Diagnostics::new(),

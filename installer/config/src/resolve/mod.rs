@@ -140,6 +140,8 @@ pub struct Cluster {
     /// The values of the secret variables that are set. Like certificates, they are loaded separately from the
     /// inventory.
     pub secrets: BTreeMap<VarName, SecretString>,
+    /// The secrets that application definitions can refer to, which are loaded with `secrets`.
+    pub app_secrets: crate::app_secrets::AppSecrets,
     /// The tool version, and the digest of the inventory and data files that define this cluster. Resolving leaves the
     /// digest unset; the code that loaded those files fills it in afterwards.
     pub origin: Origin,

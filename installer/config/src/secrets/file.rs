@@ -7,13 +7,14 @@ use std::ops::Range;
 use camino::Utf8Path;
 use secrecy::SecretString;
 
-use super::{Environment, SecretsError};
+use super::SecretsError;
+use crate::app_secrets::{Entry, Environment};
 use crate::inventory::REGISTRY_SECRET;
 use crate::placeholder;
 use crate::resolve::Cluster;
 use crate::roles::{VarKind, Variable};
 use crate::tls::Access;
-use model::diagnostic::suggestion;
+use model::diagnostic::{closest, suggestion};
 use model::{Format, VarName};
 
 /// The format version of the file.
@@ -22,11 +23,19 @@ pub(super) const FORMAT: Format = Format(1);
 /// The minimum length of a secret.
 const SHORTEST: usize = 8;
 
+/// The table with the secrets of applications.
+const APPS: &str = "apps";
+
+/// The secrets of roles and registries, and those of applications.
+type Values = (BTreeMap<VarName, SecretString>, BTreeMap<String, Entry>);
+
 /// One entry of the secrets file, with its line number.
 pub(super) struct Line {
     number: usize,
     pub(super) name: String,
     pub(super) given: Given,
+    /// Whether the entry is in the table [`APPS`].
+    is_of_apps: bool,
 }
 
 /// The source of a secret's value, as written in the secrets file.
@@ -51,17 +60,27 @@ pub(super) fn parse(path: &Utf8Path, text: &str) -> Result<Vec<Line>, SecretsErr
         )],
     };
     FORMAT.of_toml(text).map_err(|later| SecretsError::Later(path.to_owned(), later))?;
-    let table: BTreeMap<toml::Spanned<String>, toml::Value> =
-        toml::from_str(text).map_err(|error| invalid(number(error.span())))?;
+    type Table = BTreeMap<toml::Spanned<String>, toml::Value>;
+    #[derive(serde::Deserialize)]
+    struct Tables {
+        #[serde(default)]
+        apps: Table,
+    }
+    let mut table: Table = toml::from_str(text).map_err(|error| invalid(number(error.span())))?;
+    table.retain(|name, _| name.get_ref() != APPS);
+    // Only this second pass gives the positions of the keys within the table.
+    let Tables { apps } = toml::from_str(text).map_err(|error| invalid(number(error.span())))?;
+    let entries =
+        table.into_iter().map(|entry| (entry, false)).chain(apps.into_iter().map(|entry| (entry, true)));
     let mut lines = Vec::new();
-    for (name, value) in table {
+    for ((name, value), is_of_apps) in entries {
         let number = number(Some(name.span()));
         let given = match value {
-            toml::Value::Integer(_) if name.get_ref() == "format" => continue,
+            toml::Value::Integer(_) if name.get_ref() == "format" && !is_of_apps => continue,
             toml::Value::String(secret) => Given::Text(secret),
             value => Given::Variable(variable_in(&value).ok_or_else(|| invalid(number))?.to_owned()),
         };
-        lines.push(Line { number, name: name.into_inner(), given });
+        lines.push(Line { number, name: name.into_inner(), given, is_of_apps });
     }
     lines.sort_by_key(|line| line.number);
     Ok(lines)
@@ -70,9 +89,13 @@ pub(super) fn parse(path: &Utf8Path, text: &str) -> Result<Vec<Line>, SecretsErr
 /// The name in `{ env = "NAME" }`.
 fn variable_in(value: &toml::Value) -> Option<&str> {
     let name = value.as_table().filter(|table| table.len() == 1)?.get("env")?.as_str()?;
-    let is_name = name.starts_with(|first: char| !first.is_ascii_digit())
-        && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-    is_name.then_some(name)
+    is_variable_name(name).then_some(name)
+}
+
+/// Whether a shell can export a variable with this name.
+pub fn is_variable_name(name: &str) -> bool {
+    name.starts_with(|first: char| !first.is_ascii_digit())
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
 /// Resolves the secrets that these lines define.
@@ -84,16 +107,19 @@ pub(super) fn values(
     cluster: &Cluster,
     access: Access,
     environment: Environment<'_>,
-) -> Result<BTreeMap<VarName, SecretString>, Vec<String>> {
-    let mut secrets = BTreeMap::new();
+) -> Result<Values, Vec<String>> {
+    let (mut secrets, mut of_apps) = Values::default();
     let mut diagnostics = Vec::new();
     for line in lines {
-        match line.value(cluster, access, environment) {
-            Ok(secret) => secrets.extend(secret.map(|(name, secret)| (name, SecretString::from(secret)))),
-            Err(diagnostic) => diagnostics.push(format!("line {}: {diagnostic}", line.number)),
-        }
+        let added = match line.is_of_apps {
+            true => line.app_entry(cluster).map(|entry| of_apps.extend([(line.name.clone(), entry)])),
+            false => line.value(cluster, access, environment).map(|secret| {
+                secrets.extend(secret.map(|(name, secret)| (name, SecretString::from(secret))))
+            }),
+        };
+        diagnostics.extend(added.err().map(|diagnostic| format!("line {}: {diagnostic}", line.number)));
     }
-    if diagnostics.is_empty() { Ok(secrets) } else { Err(diagnostics) }
+    if diagnostics.is_empty() { Ok((secrets, of_apps)) } else { Err(diagnostics) }
 }
 
 impl Line {
@@ -102,6 +128,20 @@ impl Line {
         match &self.given {
             Given::Variable(name) => Some(name),
             Given::Text(_) => None,
+        }
+    }
+
+    fn app_entry(&self, cluster: &Cluster) -> Result<Entry, String> {
+        let name = &self.name;
+        // A line that is appended to the file belongs to its last table.
+        if self.meaning(cluster).is_ok() {
+            return Err(format!("`{name}` is a secret of the cluster: move the line above `[{APPS}]`"));
+        }
+        match &self.given {
+            Given::Text(secret) if secret.is_empty() => Err(format!("`{name}` is empty: write its value")),
+            Given::Text(secret) if placeholder::is_whole(secret) => Err(not_expanded(name)),
+            Given::Text(secret) => Ok(Entry::Text(secret.as_str().into())),
+            Given::Variable(variable) => Ok(Entry::Variable(variable.clone())),
         }
     }
 
@@ -138,10 +178,7 @@ impl Line {
             }
         };
         match (secret_problem(&secret, declared), declared) {
-            (Some(_), _) if placeholder::is_in_secret(&secret) => Err(format!(
-                "the value of `{name}` looks like a placeholder, but placeholders are not expanded: write \
-                 `{name} = {{ env = \"VARIABLE\" }}`"
-            )),
+            (Some(_), _) if placeholder::is_in_secret(&secret) => Err(not_expanded(name.as_str())),
             (Some(help), Some(_)) => Err(format!("`{name}` has an invalid value: {help}")),
             (Some(help), None) => Err(format!("`{name}` is empty: {help}")),
             (None, _) => Ok(Some((name, secret))),
@@ -164,10 +201,19 @@ impl Line {
             Ok(name) if is_used || self.name == REGISTRY_SECRET => Ok((name, None, is_used)),
             _ => {
                 let help = suggestion(&self.name, "secrets", known().map(|(name, _)| name.as_str()));
-                Err(format!("no role has a secret variable `{}`: {help}", self.name))
+                let is_typo = closest(&self.name, known().map(|(name, _)| name.as_str())).is_some();
+                let of_apps = if is_typo { "" } else { "; an application's secret belongs below `[apps]`" };
+                Err(format!("no role has a secret variable `{}`: {help}{of_apps}", self.name))
             }
         }
     }
+}
+
+fn not_expanded(name: &str) -> String {
+    format!(
+        "the value of `{name}` looks like a placeholder, but placeholders are not expanded: write \
+         `{name} = {{ env = \"VARIABLE\" }}`"
+    )
 }
 
 /// The help for an environment variable value that is not a valid secret; `None` if it is valid.

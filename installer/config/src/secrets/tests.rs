@@ -192,3 +192,22 @@ fn a_file_that_only_refers_to_the_environment_can_stay_in_git() {
     assert_eq!(bench.load(Access::Issue).unwrap().len(), 2);
     assert!(!bench.path().with_file_name(".gitignore").exists());
 }
+
+#[test]
+fn the_secrets_of_applications_are_private_and_stay_apart_from_those_of_roles() {
+    let bench = Bench::new();
+    bench.write("[apps]\ndb = 'hidden'\ntoken = { env = 'UNSET' }\n");
+    let made = bench.load(Access::Issue).unwrap();
+    assert_eq!((made.len(), bench.load(Access::Read).unwrap()), (2, made));
+
+    bench.write("[apps]\ndb = ''\ngate_key = 'hidden-too'\nother = '${X}'\n");
+    insta::assert_snapshot!(bench.load(Access::Read).unwrap_err().to_string().split_once('\n').unwrap().1, @r#"
+    line 2: `db` is empty: write its value
+    line 3: `gate_key` is a secret of the cluster: move the line above `[apps]`
+    line 4: the value of `other` looks like a placeholder, but placeholders are not expanded: write `other = { env = "VARIABLE" }`
+    "#);
+
+    bench.write("[apps]\ndb = 'hidden'\n");
+    fs_err::set_permissions(bench.path(), std::fs::Permissions::from_mode(0o644)).unwrap();
+    assert!(matches!(bench.load(Access::Read), Err(SecretsError::Exposed(_))));
+}

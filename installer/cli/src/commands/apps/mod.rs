@@ -110,7 +110,8 @@ struct LaunchArgs {
     /// The samples to launch, named as for `apps render`.
     #[arg(value_name = "SAMPLE", required_unless_present = "file")]
     samples: Vec<String>,
-    /// A JSON file with your own application definition or a list of definitions. Can be repeated.
+    /// A JSON file with your own application definition or a list of definitions, or `-` for standard input. Can be
+    /// repeated.
     #[arg(long, value_name = "FILE")]
     file: Vec<Utf8PathBuf>,
     /// Keep the current instance count of existing applications.

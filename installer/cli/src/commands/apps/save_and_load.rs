@@ -43,7 +43,7 @@ pub(super) fn save(common: &Common, SaveArgs { volume, out }: &SaveArgs) -> Resu
 
 pub(super) fn load(common: &Common, LoadArgs { volume, file }: &LoadArgs) -> Result<Exit, Failure> {
     let (name, opened) = if file.as_str() == DASH {
-        let mut input = dash::reserve_input(&volume.hosts.inventory)?;
+        let mut input = dash::reserve_input(&volume.hosts.inventory, "the backup")?;
         // The file is verified before any of it is used.
         let store = |mut scratch: fs_err::File| io::copy(&mut input, scratch.file_mut()).map(|_| scratch);
         ("standard input", local::scratch_file().and_then(store))

@@ -16,6 +16,7 @@ use apps::{AppDefinition, Catalogue, Event};
 use config::resolve::ClusterHost;
 use deploy::event::Totals;
 use deploy::run::Run;
+use facts::redact::Redactor;
 
 /// What a command does to the cluster.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -65,8 +66,18 @@ pub(super) fn with_hosts(
     kind: Kind,
     work: impl FnOnce(&mut Session<'_>, &Prepared) -> Result<Vec<Outcome>, Failure>,
 ) -> Result<Exit, Failure> {
+    with_prepared(common, Prepared::load_for_inspection(common, args)?, command, kind, work)
+}
+
+/// Like [`with_hosts`], for a command that has loaded the inventory itself.
+pub(super) fn with_prepared(
+    common: &Common,
+    mut prepared: Prepared,
+    command: &'static str,
+    kind: Kind,
+    work: impl FnOnce(&mut Session<'_>, &Prepared) -> Result<Vec<Outcome>, Failure>,
+) -> Result<Exit, Failure> {
     let begun = Instant::now();
-    let mut prepared = Prepared::load_for_inspection(common, args)?;
     let selected = Vec::from_iter(prepared.desired.iter().map(|host| host.host.clone()));
     let locks = kind == Kind::ChangeHosts;
     // Other hosts are connected to only when they are needed.
@@ -85,7 +96,7 @@ pub(super) fn with_hosts(
         run.refuse_any_locked()?;
         let unreachable = run.hosts.iter().filter(|host| host.connection.is_err());
         let unreachable = unreachable.map(|host| host.name().clone()).collect();
-        let mut printer = Printer::new(common.json);
+        let mut printer = Printer::new(common.json, Redactor::for_apps(&prepared.cluster));
         let mut report = |event: Event<'_>| printer.show(event);
         let mut hosts = run.connections(selected, &mut report);
         let mut session = Session::open(&prepared.cluster, &prepared.desired, &unreachable, &mut hosts)?;

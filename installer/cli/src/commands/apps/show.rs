@@ -10,6 +10,7 @@ use apps::health::Condition;
 use apps::view::View;
 use apps::{Event, Output};
 use config::resolve::Cluster;
+use facts::redact::Redactor;
 use model::diagnostic::{commas, quantity};
 
 /// Shows the events of a command.
@@ -17,11 +18,13 @@ pub(super) struct Printer {
     json: bool,
     /// The source of the last task output. More lines from it need no new heading.
     source: String,
+    /// A task may print its own secrets.
+    redactor: Redactor,
 }
 
 impl Printer {
-    pub(super) fn new(json: bool) -> Self {
-        Self { json, source: String::new() }
+    pub(super) fn new(json: bool, redactor: Redactor) -> Self {
+        Self { json, source: String::new(), redactor }
     }
 
     pub(super) fn show(&mut self, event: Event<'_>) {
@@ -35,7 +38,10 @@ impl Printer {
                 let lines: String = lines.iter().map(|line| format!("\n    {}", indented(line, 6))).collect();
                 println!("{app}: {heading}{lines}");
             }
-            Event::Output(output) => self.output(output),
+            Event::Output(output) => {
+                let lines = Vec::from_iter(output.lines.iter().map(|line| self.redactor.redact_known(line)));
+                self.output(Output { lines: &lines, ..output });
+            }
             // Only drains and `verify` send these.
             Event::Waits { .. } | Event::Findings(_) => {}
         }
