@@ -22,8 +22,9 @@ pub fn ignore_in_git(directory: &Utf8Path, pattern: &str) -> io::Result<()> {
 
 /// The `.gitignore` pattern that matches only the file with this relative path.
 pub fn git_pattern(path: &str) -> String {
+    // A pattern cannot contain a line break, so a wildcard takes its place.
     let escaped = path.chars().flat_map(|c| "\\*?[ ".contains(c).then_some('\\').into_iter().chain([c]));
-    format!("/{}", String::from_iter(escaped))
+    format!("/{}", String::from_iter(escaped).replace(['\n', '\r'], "?"))
 }
 
 #[cfg(test)]

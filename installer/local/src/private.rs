@@ -58,7 +58,7 @@ pub fn read_private(path: &Utf8Path) -> Result<Vec<u8>, Exposed> {
     Ok(crate::limited::read_open(&file)?)
 }
 
-/// Opens a file for appending, or creates it with mode 0600.
+/// Opens an output for appending, or creates it with mode 0600.
 ///
 /// # Errors
 /// Other users have access to the file or created it, or it cannot be written.
@@ -72,6 +72,9 @@ pub fn append_private(path: &Utf8Path) -> Result<fs_err::File, Exposed> {
     options.create(true).append(true).options_mut().mode(0o600);
     let file = options.open(path)?;
     check_private(path, &file)?;
+    if file.metadata()?.is_file() {
+        crate::output::keep_out_of_git(&path.canonicalize_utf8()?)?;
+    }
     Ok(file)
 }
 

@@ -25,18 +25,6 @@ pub fn replace(path: &Utf8Path, bytes: &[u8], mode: u32) -> io::Result<()> {
     fs_err::File::open(directory)?.sync_all()
 }
 
-/// Writes an output file chosen by the operator. A regular or new file is written atomically with mode 0600; a device
-/// or pipe such as /dev/stdout is written directly.
-///
-/// # Errors
-/// The file cannot be written.
-pub fn save(path: &Utf8Path, bytes: &[u8]) -> io::Result<()> {
-    match fs_err::metadata(path) {
-        Ok(about) if !about.is_file() => fs_err::write(path, bytes),
-        _ => replace(path, bytes, 0o600),
-    }
-}
-
 /// Swaps the directories `new` and `old`: atomically where the file system supports it, otherwise by successive
 /// renames.
 ///
@@ -74,16 +62,6 @@ mod tests {
             assert_eq!(fs_err::metadata(&file).unwrap().permissions().mode() & 0o7777, mode);
             assert_eq!(names(base), ["key"]);
         }
-    }
-
-    #[test]
-    fn what_the_operator_named_is_private_and_a_device_stays_one() {
-        let base = tempfile::tempdir().unwrap();
-        let file = Utf8Path::from_path(base.path()).unwrap().join("page.html");
-        save(&file, b"page").unwrap();
-        assert_eq!(fs_err::metadata(&file).unwrap().permissions().mode() & 0o7777, 0o600);
-        save("/dev/null".into(), b"page").unwrap();
-        assert!(!fs_err::metadata("/dev/null").unwrap().is_file());
     }
 
     #[test]

@@ -7,10 +7,12 @@ use camino::{Utf8Path, Utf8PathBuf};
 use rustix::fs::{Advice, AtFlags, CWD, Mode, OFlags, fadvise, linkat};
 use tempfile::{NamedTempFile, TempPath};
 
+use crate::output::keep_out_of_git;
+
 /// How many bytes are written between two hints to the kernel.
 const WRITE_BEHIND: u64 = 16 << 20;
 
-/// A file with mode 0600 that appears at its path only when it is finished.
+/// An output with mode 0600 that appears at its path only when it is finished.
 ///
 /// Until then it is anonymous (`O_TMPFILE`), so even a killed process leaves nothing behind. On a file system that does
 /// not support this, such as NFS, it has a temporary name.
@@ -40,9 +42,12 @@ impl Unfinished {
                     // the operator.
                     let named = NamedTempFile::new_in(directory(path)).map_err(|error| error.kind())?;
                     let (file, temporary) = named.into_parts();
+                    // A killed run leaves this file behind.
+                    Utf8Path::from_path(&temporary).map_or(Ok(()), keep_out_of_git)?;
                     (file, Some(temporary))
                 }
             };
+        keep_out_of_git(path)?;
         Ok(Self { file: fs_err::File::from_parts(file, path), temporary, path: path.to_owned() })
     }
 

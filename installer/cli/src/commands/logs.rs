@@ -2,7 +2,6 @@
 //! redacted.
 
 use std::io;
-use std::os::unix::fs::PermissionsExt as _;
 use std::time::{Duration, Instant};
 
 use bytesize::ByteSize;
@@ -116,11 +115,10 @@ fn require_secrets(cluster: &Cluster) -> Result<(), Failure> {
 
 /// Creates an empty directory that only its owner can read.
 fn make_directory(directory: &Utf8Path) -> io::Result<()> {
-    fs_err::create_dir_all(directory)?;
-    if fs_err::read_dir(directory)?.next().is_some() {
+    if directory.exists() && fs_err::read_dir(directory)?.next().is_some() {
         return Err(io::ErrorKind::DirectoryNotEmpty.into());
     }
-    fs_err::set_permissions(directory, std::fs::Permissions::from_mode(0o700))
+    local::output_directory(directory)
 }
 
 /// Collects the logs of one host into the output directory, and returns a report that says whether that succeeded.

@@ -44,7 +44,7 @@ pub(crate) fn journal(name: &str, at: &OnceLock<Utf8PathBuf>) -> Option<Log> {
 }
 
 fn begin(directory: &Utf8Path, name: &str) -> io::Result<Log> {
-    fs_err::create_dir_all(directory)?;
+    local::output_directory(directory)?;
     let log = Log::create(&file(directory, name))?;
     // Sort by modification time, because names are not in chronological order after the clock has been set back.
     let age =
