@@ -13,6 +13,7 @@
 
 mod acceptance;
 mod access;
+mod app_secrets;
 mod asking;
 mod balancer;
 mod checks;
