@@ -29,7 +29,8 @@ def read_app(listed: Json) -> App:
     """Converts an application from Marathon's format (Formats.scala of 1.1.5)."""
     tasks = {}
     for task in listed["tasks"]:
-        volumes = sorted(volume["persistenceId"] for volume in task.get("localVolumes", []))
+        # `apps repair` writes the dots of a volume ID as slashes.
+        volumes = sorted(volume["persistenceId"].replace("/", ".") for volume in task.get("localVolumes", []))
         if volumes:
             is_lost = task.get("state") in ("TASK_LOST", "TASK_UNREACHABLE")
             tasks[task["id"]] = Task(task["host"], volumes, task.get("stagedAt"), bool(task.get("startedAt")), is_lost)

@@ -61,7 +61,8 @@ fn lost_tasks_are_dropped_unless_their_application_has_volumes() {
         {"id": "web.2", "state": "TASK_RUNNING"},
         {"id": "shop_db.3", "state": "TASK_LOST"},
         {"id": "shop_db.4", "localVolumes": [{"containerPath": "data", "persistenceId": "shop_db#data#5"}]},
-        {"id": "db.6", "state": "TASK_LOST"}
+        {"id": "db.6", "state": "TASK_LOST"},
+        {"id": "db.org.7", "state": "TASK_LOST", "localVolumes": [{"persistenceId": "db/org#data#8"}]}
     ]}"#;
     assert_eq!(deleted(tasks), r#"{"ids":["web.1","db.6"]}"#);
     let before_the_volume = tasks.split_once("localVolumes").unwrap().0;

@@ -45,10 +45,7 @@ fn a_dot_in_a_volume_id() {
     assert_eq!(lab.on("agent-1", "pgrep -xf 'sleep 360007'"), process);
 
     lab.launch_file(&database("/db", "data")).exit(0);
-    // The data is saved, but the repaired task does not restart.
-    let file = lab.path("db.tar");
-    lab.apps("save", &["/db.example.org", "--yes", "--timeout", "30s", "--out", file.as_str()]).exit(1);
-    lab.apps("load", &["/db", file.as_str(), "--yes"]).exit(0);
+    lab.apps("move", &["/db.example.org", "/db", "--yes"]).exit(0);
     lab.apps("remove", &["/db.example.org"]).exit(0);
     assert_eq!(lab.on("agent-1", &format!("cat {VOLUMES}/db#*/born")), born);
     restart_marathon(&lab);
