@@ -1,17 +1,25 @@
 #!/usr/bin/python3 -IS
 # Written by calico-mesos-install: change the inventory, not this file.
-"""Runs before Mesos' program of the same name starts an executor, and delays a task that cannot have its volumes now.
+"""Runs before Mesos' program of the same name starts an executor. Runs with Python 3.6 and later.
 
-A task is paused while the tool copies its volumes, and then continues. A task that `chown` has held fails, but only after a
-minute, since Marathon launches it again at once. Runs with Python 3.6 and later.
+It delays a task that cannot have its volumes now. A task is paused while the tool copies its volumes, and then continues. A task
+that `chown` has held fails, but only after a minute, since Marathon launches it again at once.
+
+It also changes the flags of `mesos-containerizer launch` (src/slave/containerizer/mesos/launch.cpp of 0.28.2).
 """
 
 import fcntl
+import json
 import os
 import signal
+import stat
 import sys
 import time
 from pathlib import Path
+from shlex import quote
+from typing import Any, Dict, Iterator, List
+
+Json = Dict[str, Any]
 
 PROGRAMS = Path("/usr/libexec/mesos")
 HELD = Path("/run/mesos-volumes/held")
@@ -58,18 +66,71 @@ def await_volumes(task: str) -> None:
         sys.exit(1)
 
 
+def as_command(script: str) -> Json:
+    """The program runs the script as root, but in the task's environment."""
+    return {"shell": True, "value": f"PATH=/usr/sbin:/usr/bin:/sbin:/bin && umask 022 && {script}"}
+
+
+def masks(sandbox: Path, hides_volumes: bool) -> Iterator[str]:
+    """Yields the commands that hide the sandboxes and volumes of other tasks."""
+    # WORK/slaves/AGENT/frameworks/FRAMEWORK/executors/EXECUTOR/runs/CONTAINER
+    work = sandbox.parents[7]
+    own = [sandbox, *(Path(os.path.normpath(os.readlink(str(entry)))) for entry in sandbox.iterdir() if entry.is_symlink())]
+    for root in [work / "slaves", work / "volumes"] if hides_volumes else [work / "slaves"]:
+        # A relative path still leads below the mask, and `$PWD` above it.
+        steps = [f"mkdir -p {quote(str(root))}", f"cd {quote(str(root))}", 'mount -n -t tmpfs -o mode=755,size=64k none "$PWD"']
+        for path in (quote(str(path.relative_to(root))) for path in own if root in path.parents):
+            steps += [f'mkdir -p "$PWD"/{path}', f'mount -n --no-canonicalize --rbind ./{path} "$PWD"/{path}']
+        yield " && ".join(steps)
+
+
+def confine(flags: Dict[str, str], command: Json) -> None:
+    """Completes the isolator `namespaces/pid`."""
+    # The mounts of the isolator would propagate to the host, where each launch doubles them.
+    commands = [as_command("mount --make-rslave /"), *json.loads(flags["--commands"])["commands"]]
+    if flags.get("--user", "root") != "root" and "--rootfs" not in flags:
+        # Any other executor can get further volumes later.
+        commands += map(as_command, masks(Path(flags["--sandbox"]), hides_volumes=command["value"].endswith("/mesos-executor")))
+    flags["--commands"] = json.dumps({"commands": commands}, ensure_ascii=False)
+    # Process 1 must reap orphans. An executor does not, but its shell does, unless that replaces itself with its last command.
+    if command.get("shell", True):
+        command["value"] += "\nexit"
+
+
+def launch_flags(words: List[str]) -> List[str]:
+    flags = dict(word.partition("=")[::2] for word in words)
+    if "--command" not in flags:
+        return words
+    # Every user can read the flags until the downloads are complete. The program uses neither `environment` nor `uris`.
+    command = {key: value for key, value in json.loads(flags["--command"]).items() if key in ("shell", "value", "arguments")}
+    if os.getpid() == 1:
+        confine(flags, command)
+    flags["--command"] = json.dumps(command, ensure_ascii=False)
+    return [f"{name}={value}" for name, value in flags.items()]
+
+
+def protect_output() -> None:
+    """Without `task-logs`, the output goes directly to files that every user could read."""
+    for output in (1, 2):
+        if stat.S_ISREG(os.fstat(output).st_mode):
+            os.fchmod(output, 0o600)
+
+
 def main() -> None:
-    program = os.path.basename(sys.argv[0])
+    program, words = os.path.basename(sys.argv[0]), sys.argv[1:]
     # Python adds LC_CTYPE to its own environment.
     entries = Path("/proc/self/environ").read_bytes().split(b"\0")
     environment = dict(entry.split(b"=", 1) for entry in entries if b"=" in entry[1:])
     # The ID of a task's executor is that of the task.
-    task = os.environ.get("MESOS_EXECUTOR_ID", "")
-    if task and "/" not in task and (program == "mesos-docker-executor" or sys.argv[1:2] == ["launch"]):
+    task, is_launch = os.environ.get("MESOS_EXECUTOR_ID", ""), words[:1] == ["launch"]
+    if task and "/" not in task and (program == "mesos-docker-executor" or is_launch):
+        protect_output()
         await_volumes(task)
+    if is_launch:
+        words[1:] = launch_flags(words[1:])
     # Python ignores it, and programs would inherit that. The agent ignores SIGPIPE itself.
     signal.signal(signal.SIGXFSZ, signal.SIG_DFL)
-    os.execve(str(PROGRAMS / program), [program, *sys.argv[1:]], environment)
+    os.execve(str(PROGRAMS / program), [program, *words], environment)
 
 
 if __name__ == "__main__":

@@ -15,6 +15,7 @@ mod firewalld;
 mod forwarding;
 mod journal;
 mod keep_id;
+mod launcher;
 mod leaked_addresses;
 mod locale;
 mod marathon;

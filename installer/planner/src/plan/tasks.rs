@@ -61,8 +61,7 @@ fn reset_drain(steps: &[Step], cluster: &Cluster, desired: &DesiredHost, facts: 
 pub fn threat(plan: &HostPlan, desired: &DesiredHost) -> Option<Threat> {
     let unit = desired.unit_with_tasks()?;
     let steps = &plan.steps;
-    let starts = |step: &Step| matches!(&step.action, Action::Start(start) if start.unit == unit.name);
-    if steps.iter().any(|step| stops(step, &unit.name)) && !steps.iter().any(starts) {
+    if stays_stopped(unit, steps) {
         return Some(Threat::Retired);
     }
     if leaves_volumes(steps) {
@@ -80,6 +79,11 @@ pub fn changes_agent(plan: &HostPlan, desired: &DesiredHost) -> bool {
 
 pub(super) fn is_drained(steps: &[Step]) -> bool {
     steps.iter().any(|step| matches!(step.action, Action::Drain(_)))
+}
+
+fn stays_stopped(unit: &ManagedUnit, steps: &[Step]) -> bool {
+    let starts = |step: &Step| matches!(&step.action, Action::Start(start) if start.unit == unit.name);
+    steps.iter().any(|step| stops(step, &unit.name)) && !steps.iter().any(starts)
 }
 
 /// Whether the plan changes the directory in which the agent keeps its persistent volumes.
@@ -140,7 +144,7 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
     let script = |name: &&FactName| desired.facts.iter().find(|fact| fact.name == **name);
     let lists = lists.iter().filter_map(script).map(|fact| fact.script.to_string()).collect();
     let departure = match always || ended.iter().any(|ended| *ended.by == unit.name) {
-        true if leaves_volumes(unit, steps) => Departure::Permanent,
+        true if stays_stopped(unit, steps) || leaves_volumes(steps) => Departure::Permanent,
         true => Departure::Temporary,
         false if is_managed_by_site(unit, facts) => Departure::Never,
         false => Departure::IfAllCanMove,

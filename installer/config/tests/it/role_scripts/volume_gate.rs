@@ -9,7 +9,7 @@ use model::HostPath;
 const VOLUME: &str = "mesos/volumes/roles/marathon/shop_db#data#1";
 const HELD: &str = "run/held/shop_db.1";
 
-fn installed(place: &Place, name: &str) -> String {
+pub(super) fn installed(place: &Place, name: &str) -> String {
     let path: HostPath = format!("/usr/local/libexec/calico-mesos-install/{name}").parse().unwrap();
     let text = host("a1", "", |_| ()).files[&path].content.to_string();
     text.replace("/run/mesos-volumes", place.path("run").to_str().unwrap())
