@@ -7,8 +7,8 @@ use std::time::Duration;
 use serde::Serialize;
 
 use super::places;
+use super::view::standings::Standing;
 use super::view::{Agent, App, Failure, Task, View};
-use super::volumes::standings::Standing;
 use model::diagnostic::{few, shortened};
 
 /// How long after a task failure its application is reported as failing.

@@ -7,6 +7,7 @@
 mod app;
 mod master;
 mod shortage;
+pub(crate) mod standings;
 
 pub use app::App;
 pub(crate) use app::{Failure, Network, Task};
@@ -22,7 +23,6 @@ use serde_json::Value;
 
 use super::store::{self, Endpoint};
 use super::unfinished;
-use super::volumes::standings;
 use config::desired::{DesiredHost, HealthCheck, Probe};
 use config::resolve::{Cluster, ClusterHost};
 use facts::proof::{Asked, Proof};

@@ -9,10 +9,9 @@
 pub(crate) mod health;
 pub mod recovery;
 mod scripts;
-pub(crate) mod standings;
 
+pub use crate::view::standings::Holder;
 pub use scripts::Directory;
-pub use standings::Holder;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -21,7 +20,7 @@ use jiff::Timestamp;
 use serde::Deserialize as _;
 use serde_json::Value;
 
-use self::standings::{Entry, Standing};
+use super::view::standings::{Entry, Standing};
 use super::view::{App, Task, View, app_of, marathon_role, task_names};
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};

@@ -6,8 +6,8 @@ use serde::Deserialize;
 use transport::Command;
 
 use super::session::Session;
+use crate::view::standings::Standings;
 use crate::volumes::Holder;
-use crate::volumes::standings::Standings;
 use model::diagnostic::{Explanation, shortened};
 
 /// Prints nothing if the host has no gate that keeps a history.

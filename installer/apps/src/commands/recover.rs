@@ -8,8 +8,8 @@ use super::transfer::{self, CopyOptions, Transfer};
 use crate::api::{Call, LOCK};
 use crate::event::Event;
 use crate::view::App;
+use crate::view::standings::{Standing, Standings};
 use crate::volumes::recovery::{self, Choice, Step};
-use crate::volumes::standings::{Standing, Standings};
 use crate::volumes::{Holder, work_directory};
 use model::diagnostic::Explanation;
 

@@ -7,8 +7,8 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use super::read;
+use super::standings::Standings;
 use crate::unfinished::Record;
-use crate::volumes::standings::Standings;
 use facts::Answer;
 
 /// An application with its tasks.

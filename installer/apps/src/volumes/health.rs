@@ -2,7 +2,7 @@
 //!
 //! The help texts never suggest deleting data, because the tool cannot know which data is still wanted.
 
-use super::standings::{Entry, Standing};
+use crate::view::standings::{Entry, Standing};
 use crate::view::{App, View};
 use config::resolve::Cluster;
 use facts::finding::{Finding, Level, NamedCheck};

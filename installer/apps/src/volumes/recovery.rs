@@ -8,7 +8,7 @@
 mod tests;
 
 use super::Holder;
-use super::standings::{Entry, Standing, Standings};
+use crate::view::standings::{Entry, Standing, Standings};
 use crate::view::{App, View};
 use config::resolve::Cluster;
 use model::diagnostic::{Explanation, few};

@@ -61,6 +61,7 @@ fn label(question: &Question) -> String {
                 "inet firewalld 2>",
                 "iptables-save",
                 "list_records",
+                "paused",
             ];
             words.into_iter().find(|word| script.contains(word)).unwrap_or(script).to_owned()
         }
@@ -395,6 +396,7 @@ fn each_host_is_asked_about_its_roles_on_their_ports_and_everything_once() {
             "inet firewalld 2>",
             "iptables-save",
             "members/leader",
+            "paused",
             "stat -f",
             "stored_pools"
         ]

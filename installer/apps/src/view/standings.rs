@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 
-use crate::view::{App, Task, View, is_plain, marathon_role, read};
+use super::{App, Task, View, is_plain, marathon_role, read};
 use config::resolve::{Cluster, ClusterHost};
 use facts::proof::Proof;
 use facts::{HttpRequest, Question};
