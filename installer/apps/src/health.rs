@@ -9,7 +9,7 @@ pub use super::condition::Condition;
 
 use super::condition::Obstacle;
 use super::view::{App, Master, Task, View, task_names};
-use super::view::{Shortages, standings};
+use super::view::{Shortages, replicas};
 use super::{addresses, framework, marathon_state, store, volumes};
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
@@ -53,7 +53,7 @@ pub fn questions(cluster: &Cluster, host: &ClusterHost, desired: &DesiredHost) -
     questions.extend(marathon_state::questions(host));
     questions.extend(containers_question(host, desired));
     questions.extend(store::endpoints_question(cluster, host, desired));
-    questions.extend(standings::paused_question(cluster, host));
+    questions.extend(replicas::paused_question(cluster, host));
     questions.extend(Shortages::questions(host, desired));
     if cluster.running("marathon").next().is_some() { questions } else { Vec::new() }
 }

@@ -6,6 +6,7 @@
 
 mod app;
 mod master;
+pub(crate) mod replicas;
 mod shortage;
 pub(crate) mod standings;
 
@@ -68,7 +69,7 @@ impl View {
         let clock = host.runs("marathon").then(|| Question::Script(CLOCK.to_owned()));
         let agents = master_question(host, desired, AGENTS).filter(|_| marathon_role(cluster).is_some());
         let records = unfinished::is_trusted(host).then(unfinished::list);
-        let gate = standings::question(cluster, host);
+        let gate = replicas::question(cluster, host);
         [apps_question(host), master_question(host, desired, STATE), agents, clock, records, gate]
             .into_iter()
             .flatten()
@@ -84,7 +85,7 @@ impl View {
         let records =
             proof.hosts.iter().filter_map(|asked| unfinished::listed(asked.answer(&unfinished::list())));
         App::mark_drained(&mut apps, &Vec::from_iter(records.flatten()));
-        standings::assign(proof, &mut apps);
+        replicas::assign(proof, &mut apps);
         let of_masters = |path: &'static str| {
             proof.hosts.iter().filter_map(move |asked| {
                 let question = master_question(asked.host, asked.desired, path)?;
