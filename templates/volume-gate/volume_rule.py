@@ -229,7 +229,7 @@ class History:
         return {"instances": self.instances, "tasks": tasks, "moved_from": self.moved_from}
 
     def _shrink(self, app: App, launched: str) -> bool:
-        """Decides which replicas a scale-down has left, since Marathon launches a task. Returns False if that replica must not start yet."""
+        """Decides which replicas a scale-down has left, since Marathon launches a task. Returns False if that one must not start yet."""
         running, stopped = self._running(app), self._stopped_replicas(app)
         killed = [name for name in stopped if self._is_killed(app, name)]
         if len(self.replicas) - len(killed) >= self.instances:

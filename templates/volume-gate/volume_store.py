@@ -83,7 +83,7 @@ class Store:
             if refused.code != NO_NODE:
                 raise
             data, version, only = b"", 0, None
-        stored = json.loads(data.decode()) if data else {"format": FORMAT, "apps": {}}
+        stored: Json = json.loads(data.decode()) if data else {"format": FORMAT, "apps": {}}
         if stored["format"] != FORMAT:
             raise ValueError(f"{(parent + ZNODE).decode()} in ZooKeeper is from a later version: upgrade the tool")
         apps = {}

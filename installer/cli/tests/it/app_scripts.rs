@@ -194,7 +194,7 @@ fn a_pause_lasts_until_it_is_lifted_or_the_run_is_gone() {
         || agent.try_shell("[ -e run/paused/db.1 ] && ! flock -n run/paused/db.1 true", &[]).is_ok();
     assert!(agent.run(&task.pause()).unwrap_err().contains("does not hold this host's lock"));
 
-    let lock = std::fs::File::open(agent.0.join("lock")).unwrap();
+    let lock = fs_err::File::open(agent.0.join("lock")).unwrap();
     lock.lock().unwrap();
     agent.text(&task.pause());
     assert!(is_paused());

@@ -1,23 +1,24 @@
-//! What Marathon's watchdog takes for a missing leader.
+//! What Marathon's watchdog takes for a leader that has stepped down.
 
 use data::Data;
 
 use crate::role_scripts::{Place, master};
 
 #[test]
-fn a_busy_leader_is_not_taken_for_a_missing_one() {
+fn a_former_leader_is_told_from_a_busy_one() {
     let watchdog = Data::built_in().text("templates/marathon-watchdog/watchdog").unwrap();
     let (functions, _) = watchdog.text().split_once("\nwhile ").unwrap();
-    for (answer, is_missing) in [
+    for (answer, has_stepped_down) in [
         ("HTTP/1.1 503 Could not determine the current leader", true),
         ("HTTP/1.1 503 Service Unavailable\r\n\r\n<pre>Could not determine the current leader</pre>", true),
         ("HTTP/1.1 503 Too many concurrent requests! Allowed: 5.", false),
+        ("HTTP/1.1 200 OK\r\nX-Marathon-Via: 1.1 m1:8080\r\n\r\npong", true),
         ("pong", false),
     ] {
         let marathon = master(&[("/ping", answer)]);
         let (address, port) = marathon.split_once(':').unwrap();
-        let script = format!("{functions}\naddress={address} port={port} login=\nknows_no_leader");
-        assert_eq!(Place::new().run(&script).0, is_missing, "{answer}");
+        let script = format!("{functions}\naddress={address} port={port} scheduler_port=5055 login=\nhas_stepped_down");
+        assert_eq!(Place::new().run(&script).0, has_stepped_down, "{answer}");
     }
 }
 

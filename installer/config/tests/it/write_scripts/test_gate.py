@@ -68,8 +68,8 @@ def standings():
 
 
 def list_app(instances, *tasks, **keys):
-    stub.app = {"id": "/shop/db", "version": "1", "instances": instances, "tasks": tasks, "container": {"type": "MESOS", "volumes": [VOLUME]}}
-    stub.app |= keys
+    stub.app = {"id": "/shop/db", "version": "1", "instances": instances, "tasks": tasks}
+    stub.app |= {"container": {"type": "MESOS", "volumes": [VOLUME]}} | keys
 
 
 class Gate(unittest.TestCase):
