@@ -50,7 +50,10 @@ fn check(session: &mut Session<'_>, step: &Step, standings: &Standings) -> Resul
     let Step::Copy { source, target } = step else { return Ok(()) };
     let mut size = 0_u64;
     for from in source.directories(work_directory(session.cluster)) {
-        size = size.saturating_add(transfer::kibibytes(session, from, &from.measure())?);
+        let measured = transfer::kibibytes(session, from, &from.measure()).map_err(|why| {
+            why.with_help("If the data is gone for good, continue without it: add `--release`.")
+        })?;
+        size = size.saturating_add(measured);
     }
     match target.as_ref().or_else(|| replacement(standings, source)) {
         Some(target) => transfer::require_room(session, target, size),

@@ -62,6 +62,12 @@ impl View {
         entry.is_dropped || task.is_some_and(|task| task.is_lost() || self.misses_volume(task))
     }
 
+    /// Whether a spare has no volume. Marathon would count it as an instance forever.
+    pub(crate) fn is_void(&self, app: &App, entry: &Entry) -> bool {
+        entry.standing == Standing::Spare
+            && app.task(&entry.holder.task).is_some_and(|it| self.misses_volume(it))
+    }
+
     /// The command that has begun to give the application its data, and has not finished.
     pub(crate) fn unfinished_copy(&self, app: &App) -> Option<String> {
         let standings = app.gate_standings.as_ref()?;

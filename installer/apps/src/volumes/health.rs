@@ -38,6 +38,11 @@ fn problem(view: &View, app: &App, entry: &Entry) -> Option<(Level, String, Stri
     );
     let from = format!("`apps recover INVENTORY {id} --from {task}`");
     Some(match entry.standing {
+        Standing::Spare if view.is_void(app, entry) => (
+            if app.missing() > 0 { Level::Failed } else { Level::Warned },
+            format!("of {id} has never run, and cannot, because its agent does not have the volume"),
+            format!("Release it with `apps recover INVENTORY {id}`."),
+        ),
         Standing::Spare => return None,
         Standing::Replica if entry.is_dropped || !view.is_gone(app, entry) => return None,
         Standing::Replica if app.is_held() => {

@@ -78,6 +78,8 @@ pub(crate) fn plan(
             "run `apply` first",
         ));
     }
+    let void = standings.tasks.iter().filter(|it| view.is_void(app, it));
+    let mut steps = Vec::from_iter(void.map(|it| Step::Release(it.holder.clone())));
     let sources = sources(view, app, standings, choice)?;
     let deletes = |entry: &&&Entry| {
         let agents = master.agents.iter().filter(|agent| agent.hostname == entry.holder.host);
@@ -93,7 +95,8 @@ pub(crate) fn plan(
         ));
     }
     if choice.release {
-        return Ok(sources.into_iter().map(|entry| Step::Release(entry.holder.clone())).collect());
+        steps.extend(sources.into_iter().map(|entry| Step::Release(entry.holder.clone())));
+        return Ok(steps);
     }
     if app.instances == 0 && !sources.is_empty() {
         return Err(Explanation::new(
@@ -104,7 +107,6 @@ pub(crate) fn plan(
     let can_receive = |it: &&Entry| (it.is_replica() || it.is_replacement()) && !view.is_gone(app, it);
     let targets = Vec::from_iter(standings.tasks.iter().filter(can_receive));
     let is_undecided = standings.tasks.iter().any(|it| it.standing == Standing::Undecided);
-    let mut steps = Vec::new();
     for source in &sources {
         let target = match choice.into {
             Some(id) => Some(find(&targets, id, "a volume in use")?),
@@ -143,7 +145,8 @@ fn sources<'a>(
         awaited if !awaited.is_empty() => awaited,
         _ => such(&|it| it.standing == Standing::Orphaned && app.has_lost(it)),
     };
-    if sources.is_empty() && !idle.is_empty() && app.instances > 0 {
+    let has_void = standings.tasks.iter().any(|it| view.is_void(app, it));
+    if sources.is_empty() && !has_void && !idle.is_empty() && app.instances > 0 {
         return Err(Explanation::new(
             format!("no volume is lost, but these tasks have orphaned volumes: {}", names(&idle)),
             "choose one with --from TASK",

@@ -48,6 +48,12 @@ fn steps(instances: u64, tasks: &[Task], choice: Choice<'_>) -> Result<String, S
 }
 
 #[test]
+fn a_spare_without_a_volume_is_released() {
+    let (void, stale) = (("void", "d", 1, "", "spare"), ("stale", "a", 3, "", "orphaned"));
+    assert_eq!(steps(2, &[void, REPLICA, stale], ALL).unwrap(), "-void");
+}
+
+#[test]
 fn the_data_of_a_replica_goes_to_its_replacement_and_never_to_another_replica() {
     let (lost, dropped) = (("lost", "a", 1, "LOST", "replica"), ("dropped", "d", 1, "", "replica"));
     let (stale, spare) = (("stale", "a", 3, "", "orphaned"), ("spare", "c", 5, "", "spare"));

@@ -17,7 +17,9 @@ fn a_former_leader_is_told_from_a_busy_one() {
     ] {
         let marathon = master(&[("/ping", answer)]);
         let (address, port) = marathon.split_once(':').unwrap();
-        let script = format!("{functions}\naddress={address} port={port} scheduler_port=5055 login=\nhas_stepped_down");
+        let script = format!(
+            "{functions}\naddress={address} port={port} scheduler_port=5055 login=\nhas_stepped_down"
+        );
         assert_eq!(Place::new().run(&script).0, has_stepped_down, "{answer}");
     }
 }
