@@ -12,6 +12,7 @@ use super::descriptors;
 use super::endpoint::Endpoint;
 use super::keyring::{Identity, Keyring};
 use super::link::{Call, Interrupted, Link};
+use super::password_trial::PasswordTrial;
 use super::relay::Relay;
 use super::valve::Valve;
 use crate::{Command, TransportError};
@@ -28,6 +29,7 @@ use model::diagnostic::Explanation;
 pub(super) struct Credentials {
     pub(super) keyring: Keyring,
     pub(super) password: Option<SecretString>,
+    pub(super) trial: PasswordTrial,
 }
 
 /// Logs in to `endpoint`.
@@ -85,15 +87,36 @@ impl Attempts<'_> {
         if accepts("publickey") && self.keys()? {
             return Ok(());
         }
-        if let Some(password) = self.own_password() {
-            if accepts("password") && self.password(&password)? {
-                return Ok(());
-            }
-            if accepts("keyboard-interactive") && self.interactive(Some(password))? {
-                return Ok(());
-            }
+        if let Some(password) = self.own_password()
+            && self.try_password(password, accepts)?
+        {
+            return Ok(());
         }
         Err(LoginError::Failed(self.refused(&methods)))
+    }
+
+    /// Sends the login password by the methods that the server `accepts`, unless another host has rejected it.
+    fn try_password(
+        &mut self,
+        password: SecretString,
+        accepts: impl Fn(&str) -> bool,
+    ) -> Result<bool, LoginError> {
+        let (trial, place, earlier) = (&self.credentials.trial, self.endpoint.place(), self.tried.len());
+        let send = || {
+            let is_in = accepts("password") && self.password(&password)?
+                || accepts("keyboard-interactive") && self.interactive(Some(password))?;
+            Ok((is_in, self.tried.len() > earlier))
+        };
+        let verdict = |result: &Result<(bool, bool), LoginError>| {
+            result.as_ref().ok().and_then(|&(is_in, is_denied)| (is_in || is_denied).then_some(is_in))
+        };
+        match trial.attempt(&place, send, verdict) {
+            Ok(result) => Ok(result?.0),
+            Err(first) => {
+                self.tried.push(format!("password: not sent, since {first} has rejected it"));
+                Ok(false)
+            }
+        }
     }
 
     /// The password is for the cluster's hosts; a jump host must not learn it.

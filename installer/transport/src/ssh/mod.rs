@@ -27,6 +27,7 @@ mod login;
 mod notices;
 mod options;
 mod pace;
+mod password_trial;
 mod pattern;
 mod poll;
 mod proxy;
@@ -56,6 +57,7 @@ use self::link::Link;
 use self::login::Credentials;
 use self::options::after;
 use self::pace::Pace;
+use self::password_trial::PasswordTrial;
 use self::route::Route;
 use self::session::SshSession;
 use self::sudo::{Elevation, SudoError};
@@ -73,6 +75,7 @@ pub struct SshConnector {
     dialer: Dialer,
     jump_hosts: JumpHosts,
     pace: Arc<Pace>,
+    sudo_password: PasswordTrial,
 }
 
 impl SshConnector {
@@ -93,7 +96,14 @@ impl SshConnector {
         };
         let jump_hosts = JumpHosts::new(options.connections_per_jump_host);
         local::raise_descriptor_limit();
-        Ok(Self { options, config, dialer, jump_hosts, pace: Arc::default() })
+        Ok(Self {
+            options,
+            config,
+            dialer,
+            jump_hosts,
+            pace: Arc::default(),
+            sudo_password: PasswordTrial::default(),
+        })
     }
 
     /// Warnings about the `ssh_config` for `hosts`: settings that apply to them but are not supported, and `HostName`
@@ -128,7 +138,13 @@ impl SshConnector {
             (Ok(()), _) => Ok(Elevation::Free),
             (Err(SudoError::PasswordNeeded), Some(password)) => {
                 let elevation = Elevation::Password(password.clone());
-                match self.probe(link, endpoint, &elevation, until)? {
+                let send = || self.probe(link, endpoint, &elevation, until);
+                let tried = self.sudo_password.attempt(&endpoint.place(), send, |result| match result {
+                    Ok(Ok(())) => Some(true),
+                    Ok(Err(SudoError::WrongPassword)) => Some(false),
+                    _ => None,
+                });
+                match tried.unwrap_or_else(|first| Ok(Err(SudoError::Withheld(first))))? {
                     Ok(()) => Ok(elevation),
                     Err(reason) => Err(denied(&reason)),
                 }
@@ -146,29 +162,24 @@ impl SshConnector {
     ) -> Result<Result<(), SudoError>, TransportError> {
         let with_password = matches!(elevation, Elevation::Password(_));
         let line = sudo::probe_line(elevation);
-        let preamble = elevation.preamble();
+        let input = elevation.probe_input();
         let left = until.saturating_duration_since(Instant::now());
         let timeout = Timeouts { limit: &|| left, silence: left, answer: self.options.limits.answer };
         let mut stdout = Vec::new();
-        let finished = exchange::run(
-            link,
-            &line,
-            &mut preamble.expose_secret().as_bytes(),
-            (&mut stdout, None),
-            timeout,
-        )
-        .map_err(|broken| match broken {
-            ExchangeError::Limit | ExchangeError::Silence(_) => {
-                self.dialer.timed_out(endpoint, "sudo or a login script")
-            }
-            ExchangeError::TooMuch => no_commands(endpoint),
-            ExchangeError::Full => TransportError::unreachable(session::one_channel(endpoint)),
-            ExchangeError::Lost(error) => no_commands(endpoint).caused_by(error),
-            ExchangeError::Refused(error) => no_commands(endpoint).caused_by(error),
-            ExchangeError::Input(error) | ExchangeError::Output(error) => {
-                no_commands(endpoint).caused_by(error)
-            }
-        })?;
+        let finished =
+            exchange::run(link, &line, &mut input.expose_secret().as_bytes(), (&mut stdout, None), timeout)
+                .map_err(|broken| match broken {
+                ExchangeError::Limit | ExchangeError::Silence(_) => {
+                    self.dialer.timed_out(endpoint, "sudo or a login script")
+                }
+                ExchangeError::TooMuch => no_commands(endpoint),
+                ExchangeError::Full => TransportError::unreachable(session::one_channel(endpoint)),
+                ExchangeError::Lost(error) => no_commands(endpoint).caused_by(error),
+                ExchangeError::Refused(error) => no_commands(endpoint).caused_by(error),
+                ExchangeError::Input(error) | ExchangeError::Output(error) => {
+                    no_commands(endpoint).caused_by(error)
+                }
+            })?;
         if !finished.has_begun {
             return Err(TransportError::unreachable(session::not_started(endpoint, &finished, &stdout)));
         }

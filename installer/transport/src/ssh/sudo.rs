@@ -32,19 +32,28 @@ impl Elevation {
     /// Returns the command line for a POSIX shell. The markers that delimit the command's output are printed inside
     /// sudo, so that sudo's own output falls outside them.
     pub(super) fn line(&self, command: &Command) -> String {
-        self.around(command).to_shell()
+        self.around(command, DROP_TO_GUARD).to_shell()
     }
 
-    fn around(&self, command: &Command) -> Command {
+    /// `first` runs as root before the command, if sudo gets a password.
+    fn around(&self, command: &Command, first: &str) -> Command {
         let prefix = match self {
             Elevation::None => Command::new("sh").args(["-c", MARKED, "sh"]),
             Elevation::Free => Command::new("sudo").args(["-n", "--", "sh", "-c", MARKED, "sh"]),
             Elevation::Password(_) => {
-                let script = format!("{DROP_TO_GUARD}\n{MARKED}");
+                let script = format!("{first}\n{MARKED}");
                 Command::new("sudo").args(["-S", "-k", "-p", "", "--", "sh", "-c", &script, GUARD])
             }
         };
         prefix.args(command.words())
+    }
+
+    /// Returns the input for [`probe_line`]. It has no separator, which sudo would try as a second password.
+    pub(super) fn probe_input(&self) -> SecretString {
+        match self {
+            Elevation::None | Elevation::Free => SecretString::default(),
+            Elevation::Password(password) => SecretString::from(format!("{}\n", password.expose_secret())),
+        }
     }
 
     /// Returns the text to send on standard input before the command's own input: the sudo password and the separator
@@ -62,7 +71,7 @@ impl Elevation {
 /// Returns the command line that tests for root privileges. On success it prints the user ID `0`, enclosed in two pairs
 /// of output markers: one printed outside sudo and one inside.
 pub(super) fn probe_line(elevation: &Elevation) -> String {
-    let probe = elevation.around(&Command::new("id").arg("-u"));
+    let probe = elevation.around(&Command::new("id").arg("-u"), "");
     // Set `LC_ALL=C`, because sudo's messages are parsed and must be in English. `-k` makes sudo ignore cached
     // credentials.
     let sudo = Command::new("env")
@@ -77,6 +86,8 @@ pub(super) enum SudoError {
     Missing,
     PasswordNeeded,
     WrongPassword,
+    /// The password was not sent, because this other host has rejected it.
+    Withheld(String),
     NotAllowed,
     NeedsTerminal,
     /// Any other reason. Holds sudo's error message.
@@ -139,6 +150,12 @@ impl SudoError {
             SudoError::WrongPassword => Explanation::new(
                 format!("user `{user}` cannot become root on {host}: sudo rejected the password"),
                 format!("provide the sudo password of `{user}`; to test it, run `sudo -k true` on that host"),
+            ),
+            SudoError::Withheld(first) => Explanation::new(
+                format!(
+                    "user `{user}` cannot become root on {host}: the password was not sent, since sudo rejected it on {first}"
+                ),
+                "provide the right password, or leave that host out with `--limit`",
             ),
             SudoError::NotAllowed => Explanation::new(
                 format!("user `{user}` cannot become root on {host}: the sudoers policy does not allow it"),

@@ -6,9 +6,10 @@
 use std::process::Command;
 
 use model::HostPath;
+use model::diagnostic::Explain as _;
 use secrecy::SecretString;
-use transport::ssh::{Become, SshOptions};
-use transport::{Command as Remote, Held, Upload};
+use transport::ssh::{Become, SshConnector, SshOptions};
+use transport::{Command as Remote, Connector as _, Held, Upload};
 
 use super::commands::noise;
 use system::sshd::{Directory, Server, connect, openssh, refusal, user};
@@ -155,6 +156,21 @@ fn sudo_that_says_no() {
     assert!(text.contains("sudo requires a password, but none was provided"), "{text}");
     let text = refusal(options(&server, Some("wrong")));
     assert!(text.contains("sudo rejected the password"), "{text}");
+}
+
+#[test]
+fn a_rejected_password_is_sent_once() {
+    let server = server("PasswordAuthentication yes", "tester ALL=(ALL) ALL");
+    let mut without_key = options(&server, None);
+    without_key.password = Some("wrong".into());
+    without_key.targets.values_mut().for_each(|target| target.identity_file = None);
+    for options in [options(&server, Some("wrong")), without_key] {
+        let connector = SshConnector::new(options).unwrap();
+        let [first, second] = [(); 2]
+            .map(|()| connector.connect(&"host".parse().unwrap()).err().unwrap().explanation().to_string());
+        assert!(!first.contains("not sent") && !first.contains("2 incorrect"), "{first}");
+        assert!(second.contains("not sent"), "{second}");
+    }
 }
 
 #[test]
