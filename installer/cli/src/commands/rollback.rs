@@ -14,7 +14,7 @@ use crate::support::volumes::VolumeArgs;
 use crate::support::{finish, journals};
 use deploy::mission::{NoTarget, Rollback, earlier_runs};
 use deploy::run::{HostRun, Run};
-use model::diagnostic::{Explain as _, commas};
+use model::diagnostic::Explain as _;
 use model::{HostName, RunName};
 
 /// Arguments of `rollback`.
@@ -25,10 +25,13 @@ pub struct Args {
     /// List the runs that hosts can be rolled back to, without changing anything.
     #[arg(long)]
     list: bool,
-    /// Roll back to the state after this run [default: the run before the latest]. The default ignores a run if only
-    /// one host has recorded it and it was not started from this machine. To use such a run, specify it here.
+    /// Roll back to the state after this run [default: the run before the latest]. The option is required if one of the
+    /// last two runs is recorded on only one host, and was not started from this machine.
     #[arg(long, value_name = "RUN", conflicts_with = "list")]
     to: Option<String>,
+    /// Show the plan without changing anything.
+    #[arg(long, conflicts_with = "list")]
+    dry_run: bool,
     /// Make the changes without asking for confirmation.
     #[arg(short, long)]
     yes: bool,
@@ -48,7 +51,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     if args.list {
         return list(common, &prepared);
     }
-    let how = Change { command: "rollback", yes: args.yes, skip, ..Change::default() };
+    let how = Change { command: "rollback", yes: args.yes, dry_run: args.dry_run, skip, ..Change::default() };
     change(common, &prepared, &how, |run| mission(&prepared, run, args.to.as_deref()))
 }
 
@@ -63,19 +66,8 @@ fn mission(prepared: &Prepared, run: &mut Run<'_>, to: Option<&str>) -> Result<R
     let rollback =
         Rollback::new(&histories, &runs, to, prepared.repository.as_ref()).map_err(|error| match &error {
             NoTarget::Unknown { .. } => Failure::usage(error),
-            NoTarget::None => Failure::new(Exit::Refused, error),
+            NoTarget::None | NoTarget::Doubtful { .. } => Failure::new(Exit::Refused, error),
         })?;
-    for later in
-        runs.iter().filter(|run| to.is_none() && !run.counts && run.name.order() > rollback.run.order())
-    {
-        eprintln!(
-            "ignoring run {} when choosing the rollback target: the run is recorded only on {}, and was \
-             not started from this machine\nIf the run is legitimate, choose the rollback target with \
-             `--to`.",
-            later.name,
-            commas(&later.hosts),
-        );
-    }
     eprintln!("returning to the packages and files of run {}; data is not reverted", rollback.run);
     for host in rollback.absent() {
         eprintln!("{host}: has no record of run {} and is left unchanged", rollback.run);

@@ -101,7 +101,7 @@ pub fn show_earlier_runs(runs: &[EarlierRun]) -> String {
     for run in runs {
         let name = match run {
             EarlierRun { name, current: true, .. } => format!("{name} (current)"),
-            EarlierRun { name, counts: false, .. } => format!("{name} (ignored without --to)"),
+            EarlierRun { name, counts: false, .. } => format!("{name} (needs --to)"),
             EarlierRun { name, .. } => name.to_string(),
         };
         let changed = run.packages.iter().filter(|it| latest.insert(it.split(' ').next(), *it) != Some(it));

@@ -16,7 +16,7 @@ use config::receipt::Origin;
 use facts::Facts;
 use facts::finding::Finding;
 use facts::history::{EarlierState, RecordError, as_of};
-use model::diagnostic::{Explain, Explanation};
+use model::diagnostic::{Explain, Explanation, commas};
 use model::{Digest, HostName, RunName};
 use planner::checks::Command;
 use planner::plan::{self, Action, HostPlan, PlanError};
@@ -69,6 +69,11 @@ pub enum NoTarget {
     /// No host has a record of the run.
     #[error("no host has a record of run `{run}`")]
     Unknown { run: String },
+    /// It is unknown whether this run, which only one host has recorded, is among the latest two.
+    #[error(
+        "cannot tell which run is the latest: run {run} is recorded only on {hosts}, and was not started from this machine; nothing was changed"
+    )]
+    Doubtful { run: RunName, hosts: String },
     /// No run is recorded before the latest one.
     #[error("there is no earlier run to roll back to; nothing was changed")]
     None,
@@ -79,6 +84,7 @@ impl Explain for NoTarget {
         let error = Explanation::of(self);
         match self {
             Self::Unknown { .. } => error.with_help("List the recorded runs with `rollback --list`."),
+            Self::Doubtful { .. } => error.with_help("Choose a run from `rollback --list` with `--to RUN`."),
             Self::None => {
                 error.with_help("Each host stores the last ten runs; `rollback --list` shows them.")
             }
@@ -126,12 +132,12 @@ pub fn earlier_runs(histories: &Histories, is_ours: impl Fn(&RunName, &HostName)
 }
 
 impl Rollback {
-    /// Prepares a rollback to the run named `to`. Without `to`, picks the second most recent of `runs`, ignoring the
-    /// runs whose `counts` field is false. `histories` are the run records of the reachable hosts. A package that is
+    /// Prepares a rollback to the run named `to`. Without `to`, picks the second most recent of `runs`, if the last
+    /// two count. `histories` are the run records of the reachable hosts. A package that is
     /// missing on a host is uploaded again if `repository` has the identical build.
     ///
     /// # Errors
-    /// There is no such run.
+    /// There is no such run, or it is unclear which is the latest.
     pub fn new(
         histories: &Histories,
         runs: &[EarlierRun],
@@ -143,7 +149,12 @@ impl Rollback {
                 .iter()
                 .find(|run| run.name.as_str() == to)
                 .ok_or_else(|| NoTarget::Unknown { run: to.to_owned() })?,
-            None => runs.iter().rev().filter(|run| run.counts).nth(1).ok_or(NoTarget::None)?,
+            None => match runs.iter().rev().take(2).find(|run| !run.counts) {
+                Some(it) => {
+                    return Err(NoTarget::Doubtful { run: it.name.clone(), hosts: commas(&it.hosts) });
+                }
+                None => runs.iter().rev().nth(1).ok_or(NoTarget::None)?,
+            },
         };
         let run = run.name.clone();
         let local: BTreeMap<Digest, BuiltPackage> = repository.into_iter().flat_map(local_packages).collect();
@@ -257,5 +268,30 @@ impl Mission for Rollback {
         let mut problems = run.problems_in_facts(Command::Rollback);
         problems.extend(run.left_host_findings().filter(Finding::fails));
         Ok(problems)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rollback_undoes_one_run_or_is_refused() {
+        let target = |counts: [bool; 3]| {
+            let run = |(counts, day)| EarlierRun {
+                name: format!("2027010{day}T120000Z-1").parse().unwrap(),
+                counts,
+                hosts: Vec::new(),
+                packages: Vec::new(),
+                current: false,
+                error: None,
+                help: None,
+                cause: None,
+            };
+            let runs = Vec::from_iter(counts.into_iter().zip(1..).map(run));
+            Rollback::new(&Histories::new(), &runs, None, None).ok().map(|rollback| rollback.run.to_string())
+        };
+        assert_eq!(target([false, true, true]).as_deref(), Some("20270102T120000Z-1"));
+        assert_eq!([[true, true, false], [true, false, true]].map(target), [None, None]);
     }
 }
