@@ -5,6 +5,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 use super::BuildError;
 use super::requires::requires;
 use local::program::{self, ProgramError};
+use model::diagnostic::{Explanation, few};
 use model::{Digest, Nevra};
 use repository::{BuiltPackage, SourceRpm};
 
@@ -77,17 +78,37 @@ pub(super) fn describe(directory: &Utf8Path) -> Result<Vec<BuiltPackage>, BuildE
     Ok(packages)
 }
 
-/// Returns the paths of the executable files and the symbolic links in a built RPM.
+/// Returns the paths of the executable files and the symbolic links in a built RPM. Fails if everyone can write to one of
+/// its files.
 fn programs(file: &Utf8Path) -> Result<Vec<String>, BuildError> {
     let mut rpm = program::command("rpm");
     rpm.args(["-qp", "--nosignature", "--qf", "[%{FILEMODES:perms} %{FILENAMES}\\n]"]).arg(file);
     let text = program::capture(&mut rpm, "listing the files in the built RPMs")?;
+    let exposed = few(text
+        .lines()
+        .filter_map(|line| line.split_once(' '))
+        .filter(|(mode, _)| is_exposed(mode))
+        .map(|(_, path)| path));
+    if !exposed.is_empty() {
+        let problem = Explanation::new(
+            format!("every user of a host could change {exposed}"),
+            "Correct the modes in the spec. If the package was built on a file system without modes, delete it, and build elsewhere.",
+        );
+        return Err(BuildError::File { file: file.file_name().unwrap_or_default().to_owned(), problem });
+    }
     let named = text.lines().filter_map(|line| {
         let (mode, path) = line.split_once(' ')?;
         let is_program = mode.starts_with('l') || (mode.starts_with('-') && mode.contains('x'));
         (is_program && path.starts_with('/')).then(|| path.to_owned())
     });
     Ok(named.collect())
+}
+
+/// Whether a mode, as `ls` shows it, lets everyone change a file, or replace the files in a directory.
+fn is_exposed(mode: &str) -> bool {
+    mode.starts_with(['-', 'd'])
+        && mode.get(8..9) == Some("w")
+        && !(mode.starts_with('d') && mode.ends_with(['t', 'T']))
 }
 
 /// Returns the manifest entry for a source RPM. `file` is relative to `directory`.
@@ -119,4 +140,13 @@ fn measure(path: &Utf8Path) -> Result<(u64, Digest), BuildError> {
         Ok((file.metadata()?.len(), Digest::of_reader(file)?))
     };
     measure().map_err(|source| BuildError::io(format!("reading {path}"), source))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_a_link_or_a_sticky_directory_may_be_writable_by_everyone() {
+        let modes = ["-rwxrwxrwx", "drwxrwxrwx", "-rw-r--rw-", "lrwxrwxrwx", "drwxrwxrwt", "-rwxrwxr-x"];
+        assert_eq!(modes.map(super::is_exposed), [true, true, true, false, false, false]);
+    }
 }

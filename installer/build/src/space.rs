@@ -1,6 +1,7 @@
-//! Checks the free disk space before a build.
+//! Checks the output directory and the download cache before a build.
 
-use std::os::unix::fs::MetadataExt as _;
+use std::fs::Permissions;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 
 use camino::{Utf8Path, Utf8PathBuf};
 
@@ -20,10 +21,10 @@ const COPIED: u64 = 8;
 /// The disk space, in bytes, that every package's build is assumed to need regardless of the size of its sources.
 const ALWAYS: u64 = 16 << 20;
 
-/// Checks that `directory` has enough free space to build `jobs`.
+/// Checks that `directory` can hold the builds of `jobs`.
 ///
 /// # Errors
-/// There is not enough space. The error gives the free and the required amount.
+/// It does not keep file modes, or has too little space.
 pub(super) fn check<'a>(directory: &Utf8Path, jobs: impl Iterator<Item = &'a Job>) -> Result<(), BuildError> {
     let needed = jobs
         .map(|job| {
@@ -31,6 +32,7 @@ pub(super) fn check<'a>(directory: &Utf8Path, jobs: impl Iterator<Item = &'a Job
             ALWAYS + sources * if job.compiles { COMPILED } else { COPIED }
         })
         .sum();
+    keeps_modes(directory)?;
     has_room(directory, needed, "--out")
 }
 
@@ -47,7 +49,7 @@ pub(super) fn check_estimates<'a>(
     let downloads: u64 = absent.map(|wanted| download_size(wanted.source)).sum();
     let (out, store) = (existing(out), existing(&options.store));
     let disk = |directory: &Utf8Path| directory.metadata().map(|found| found.dev()).ok();
-    let mut results = vec![is_writable(out, "--out")];
+    let mut results = vec![is_writable(out, "--out").and_then(|()| keeps_modes(out))];
     results.extend((downloads > 0).then(|| is_writable(store, "--cache")));
     if disk(out) == disk(store) {
         results.push(has_room(out, builds + downloads, "--out"));
@@ -80,6 +82,22 @@ fn is_writable(directory: &Utf8Path, option: &str) -> Result<(), BuildError> {
     }
     let problem =
         Explanation::new("not a writable directory", format!("Choose another directory with {option}."));
+    Err(BuildError::File { file: directory.to_string(), problem })
+}
+
+/// rpm packs each file with the mode that it has here. On a Windows drive or a shared folder, that is often 0777.
+fn keeps_modes(directory: &Utf8Path) -> Result<(), BuildError> {
+    const MODE: u32 = 0o640;
+    let io = |source| BuildError::io(format!("creating a file in {directory}"), source);
+    let file = tempfile::NamedTempFile::new_in(directory).map_err(io)?;
+    let is_set = fs_err::set_permissions(file.path(), Permissions::from_mode(MODE)).is_ok();
+    if is_set && fs_err::metadata(file.path()).map_err(io)?.mode() & 0o777 == MODE {
+        return Ok(());
+    }
+    let problem = Explanation::new(
+        "its file system does not keep file modes, so the packages would get wrong ones",
+        "Choose a directory on a Linux file system with --out.",
+    );
     Err(BuildError::File { file: directory.to_string(), problem })
 }
 

@@ -42,7 +42,7 @@ const REPOSITORY: &str = r#"
 const IMAGE: &str = r#"
     rm -rf layer
     install -D /dev/null "layer$2"
-    echo "placeholder of $1" >"layer$2"
+    echo "PK, as a jar begins: placeholder of $1" >"layer$2"
     tar -czf layer.tar.gz -C layer .
     skopeo copy -q --dest-tls-verify=false tarball:layer.tar.gz "docker://$1"
 "#;

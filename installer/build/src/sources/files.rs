@@ -18,6 +18,20 @@ use model::diagnostic::Explanation;
 /// The file name extensions of archives.
 const ARCHIVES: [&str; 11] = ["tar", "tgz", "gz", "bz2", "xz", "txz", "zst", "zip", "jar", "rpm", "deb"];
 
+/// The offset and the signature of each of these formats: tar, gzip, bzip2, xz, Zstandard, zip, RPM, Debian's, and
+/// a jar with a launch script. Any of them passes, since a browser may have unpacked a download.
+const SIGNATURES: [(usize, &[u8]); 9] = [
+    (257, b"ustar"),
+    (0, b"\x1f\x8b"),
+    (0, b"BZh"),
+    (0, b"\xfd7zXZ"),
+    (0, b"\x28\xb5\x2f\xfd"),
+    (0, b"PK"),
+    (0, b"\xed\xab\xee\xdb"),
+    (0, b"!<arch>"),
+    (0, b"#!"),
+];
+
 /// Obtains the file at `url` from `--source`, the download cache, a mirror or the URL itself.
 pub(super) fn obtain(
     context: &Context<'_>,
@@ -34,8 +48,8 @@ pub(super) fn obtain(
     wanted.fetch(|| wanted.stored(), || wanted.downloaded(url, SourceLocation::Upstream))
 }
 
-/// Fails if the file at `path` is empty, a web page or JSON although its `name` is that of an archive. Proxies and login
-/// portals send such responses with the status 200. `from` is the file's origin, for the message.
+/// Fails if the file at `path` is no archive although its `name` is that of one. Proxies and login portals send pages
+/// with the status 200. `from` is the file's origin, for the message.
 pub(super) fn require_archive(
     wanted: &SourceRequest<'_>,
     name: &str,
@@ -48,16 +62,22 @@ pub(super) fn require_archive(
     let mut start = Vec::new();
     let read = fs_err::File::open(path).and_then(|file| file.take(512).read_to_end(&mut start));
     read.map_err(|source| SourceError::io(format!("reading {path}"), source))?;
+    if SIGNATURES
+        .iter()
+        .any(|(offset, signature)| start.get(*offset..).is_some_and(|it| it.starts_with(signature)))
+    {
+        return Ok(());
+    }
     let content =
         match String::from_utf8_lossy(&start).trim_start_matches('\u{feff}').trim_start().chars().next() {
             None => "empty",
             Some('<') => "a web page",
             Some('{' | '[') => "JSON",
-            Some(_) => return Ok(()),
+            Some(_) => "other data",
         };
     Err(wanted.unavailable(Explanation::new(
         format!("{from} is {content}, not an archive"),
-        "Open it in a browser: a proxy may block the download, or the server may require a login.",
+        "Look at the file: a proxy may block the download, the server may require a login, or a checkout may lack Git LFS.",
     )))
 }
 

@@ -34,7 +34,7 @@ fn the_lab_release_end_to_end() {
     let requires =
         rpm(&["-qp", "--requires"], &set.join(format!("net-modules-0.2.0-3.standin.debian12.{arch}.rpm")));
     assert!(requires.lines().any(|line| line == "mesos = 0.28.2"), "{requires}");
-    let flags = rpm(&["-qpl"], &set.join("mesos-0.28.2-5.standin.debian12.noarch.rpm"));
+    let flags = rpm(&["-qpl"], &set.join("mesos-0.28.2-6.standin.debian12.noarch.rpm"));
     for directory in ["/etc/mesos-master", "/etc/mesos-slave"] {
         let inside = format!("{directory}/");
         let files: Vec<_> = flags.lines().filter(|line| line.starts_with(&inside)).collect();

@@ -317,17 +317,17 @@ fn a_given_file_is_pinned_at_its_first_use() {
     let place = Place::new(
         "[packages.thing.sources.thing]\nkind = \"given\"\nfile = \"image.tar\"\nhow = \"docker save\"",
     );
-    place.write("images/image.tar", b"first");
+    place.write("images/image.tar", b"PK first");
     place.command(&["build", "--explain", "thing", "--mirror", "images"]).output().unwrap();
     assert!(!place.directory.join("data/specs/sources.lock").exists(), "an explanation pins nothing");
     assert_eq!(place.run("fetch", &["--mirror", "images"]).status, 0);
     let lock = place.lock();
-    assert!(lock.contains("given:image.tar") && lock.contains(&sha256(b"first")), "{lock}");
+    assert!(lock.contains("given:image.tar") && lock.contains(&sha256(b"PK first")), "{lock}");
     assert_eq!(place.run("fetch", &["--source", "thing=images/image.tar"]).status, 0);
-    place.write("images/image.tar", b"second");
+    place.write("images/image.tar", b"PK second");
     let refused = place.run("fetch", &["--mirror", "images"]);
     assert_eq!(refused.status, 1);
-    for part in [sha256(b"first"), sha256(b"second"), "[files.\"given:image.tar\"]".to_owned()] {
+    for part in [sha256(b"PK first"), sha256(b"PK second"), "[files.\"given:image.tar\"]".to_owned()] {
         assert!(refused.stderr.contains(&part), "{}", refused.stderr);
     }
     assert_eq!(place.lock(), lock);

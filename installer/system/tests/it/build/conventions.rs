@@ -22,7 +22,7 @@ fn source_rpms_are_rebuilt_by_plain_rpmbuild() {
     let (home, set) = (Tool::new(), lab());
     let rebuild =
         |name: &str| at_home(&home.directory, &format!("rpmbuild --rebuild {set}/SRPMS/{name}.src.rpm"));
-    let (marathon, mesos) = ("marathon-1.1.5-4.standin.debian12", "mesos-0.28.2-5.standin.debian12");
+    let (marathon, mesos) = ("marathon-1.1.5-4.standin.debian12", "mesos-0.28.2-6.standin.debian12");
     rebuild(marathon).ended(0);
     let missing = rebuild(mesos);
     assert_ne!(missing.status, 0);

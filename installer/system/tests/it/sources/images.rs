@@ -165,12 +165,12 @@ fn a_file_is_taken_from_an_image_its_archive_or_a_copy() {
 #[test]
 fn a_saved_archive_and_its_record_of_format_1_stay_in_use() {
     let place = Place::new(&format!("{}file = \"old.tar\"", source("127.0.0.1:1/thing:v1", None)));
-    let lock = format!("[\"given:old.tar\"]\nsha256 = \"{}\"\nsize = 5\n", sha256(b"first"));
+    let lock = format!("[\"given:old.tar\"]\nsha256 = \"{}\"\nsize = 5\n", sha256(b"PK..1"));
     place.write("data/specs/sources.lock", lock.as_bytes());
-    place.write("images/old.tar", b"first");
+    place.write("images/old.tar", b"PK..1");
     assert_eq!(place.fetched(&["--mirror", "images"]).1, "images/old.tar");
     place.locks(&["--mirror", "images"]);
-    place.write("images/old.tar", b"second");
+    place.write("images/old.tar", b"PK..2");
     for given in [["--mirror", "images"], ["--source", "thing=images/old.tar"]] {
         let refused = place.run("fetch", &given);
         assert!(
@@ -189,7 +189,7 @@ fn a_mirror_cannot_replace_an_image_that_is_locked() {
     let place = Place::new(&source(&registry.push("first", "v2s2").0, None));
     place.locks(&[]);
     place.sh("mkdir right; mv store/sha256/* right/thing-v1.tar", &[]);
-    place.write("wrong/thing-v1.tar", b"other");
+    place.write("wrong/thing-v1.tar", b"PK other");
     let refused = place.run("fetch", &["--offline", "--mirror", "wrong"]);
     assert!(refused.stderr.contains("does not match the pinned checksum"), "{}", refused.stderr);
     assert_eq!(place.fetched(&["--offline", "--mirror", "wrong", "--mirror", "right"]).0, "mirror");

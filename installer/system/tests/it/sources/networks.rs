@@ -291,7 +291,7 @@ fn a_web_page_is_not_locked_as_an_archive() {
         let rejected = place.run("lock", more);
         assert!(rejected.status == 1 && rejected.stderr.contains("is a web page"), "{}", rejected.stderr);
     }
-    for (body, kind) in [("", "is empty"), ("{\"error\": 1}", "is JSON")] {
+    for (body, kind) in [("", "is empty"), ("Not Found", "is other data"), ("{\"error\": 1}", "is JSON")] {
         server.put("/thing.tar.gz", Answer::File(body.into(), "\"one\""));
         let rejected = place.run("lock", &[]);
         assert!(rejected.status == 1 && rejected.stderr.contains(kind), "{}", rejected.stderr);
