@@ -6,6 +6,7 @@ use serde_json::Value;
 use super::{Reference, is_from, keys, volume_ids};
 use model::Version;
 use model::diagnostic::{Explain, Explanation, closest, quantity};
+use policy::{Group, Kind};
 
 /// A valid app definition, as far as it can be checked without Marathon.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -290,6 +291,11 @@ impl Validator {
             );
             self.wrong("/container/docker/network", why);
         }
+        for (index, group) in items(&app["ipAddress"]["groups"]).iter().enumerate() {
+            if let Some(Err(error)) = group.as_str().map(|name| Group::new(Kind::Netgroup, name)) {
+                self.wrong(&format!("/ipAddress/groups/{index}"), format!("{error}: {}", error.help));
+            }
+        }
         // `#` separates the parts of a volume ID, so even a version that can load it would split the ID wrongly.
         let forbidden = [volume_ids::fatal_character(marathon), '#'];
         for (path, part) in volume_ids::parts(app) {
@@ -438,6 +444,18 @@ mod tests {
             app.unwrap().for_marathon(&"1.1.5".parse().unwrap()).is_ok()
         };
         assert_eq!([("COMMAND", 0), ("COMMAND", 1), ("HTTP", 0)].map(is_accepted), [false, true, true]);
+    }
+
+    #[test]
+    fn a_netgroup_that_calico_cannot_use_is_an_error() {
+        let is_accepted = |name: &str| {
+            let app = json!({"id": "web", "cmd": "x", "ipAddress": {"groups": [name]}});
+            AppDefinition::try_from(app).unwrap().for_marathon(&"1.1.5".parse().unwrap()).is_ok()
+        };
+        assert_eq!(
+            [" web ", "a/b", "", "Web_1.a", "public"].map(is_accepted),
+            [false, false, false, true, true]
+        );
     }
 
     #[test]

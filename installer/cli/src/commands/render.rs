@@ -39,6 +39,8 @@ pub struct Args {
 enum Error {
     #[error("{0} is not empty, and was not written by an earlier `render`")]
     Foreign(Utf8PathBuf),
+    #[error("{0} contains no secrets, so the files would turn authentication off")]
+    NoSecrets(Utf8PathBuf),
     #[error("cannot write the rendered files to {directory}")]
     Io { directory: Utf8PathBuf, source: io::Error },
 }
@@ -48,6 +50,7 @@ impl Explain for Error {
         let error = Explanation::of(self);
         match self {
             Self::Foreign(..) => error.with_help("choose another directory, or empty this one first"),
+            Self::NoSecrets(..) => error.with_help("restore the file; for a new cluster, `plan` fills it"),
             Self::Io { .. } => {
                 error.with_help("check that the directory is writable and that the disk has free space")
             }
@@ -63,8 +66,13 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         let keys = signature::read_keys(keys).map_err(Failure::usage)?;
         loaded.hosts.iter_mut().for_each(|host| host.set_keys(&keys));
     }
-    write(&loaded.hosts, &args.out).map_err(Failure::usage)?;
     let secrets = loaded.cluster.secrets_file.as_ref().filter(|_| loaded.cluster.uses_secrets());
+    let is_empty =
+        |file: &&Utf8PathBuf| fs_err::read(file).is_ok_and(|content| content.trim_ascii().is_empty());
+    if let Some(secrets) = secrets.filter(is_empty) {
+        return Err(Failure::usage(Error::NoSecrets(secrets.clone())));
+    }
+    write(&loaded.hosts, &args.out).map_err(Failure::usage)?;
     if let Some(secrets) = secrets.filter(|secrets| !secrets.exists()) {
         eprintln!(
             "{} credentials and the settings that use them are not rendered until `plan` or `apply` \

@@ -254,6 +254,23 @@ fn an_inventory_that_is_not_there() {
 }
 
 #[test]
+fn an_empty_secrets_file_gives_no_rendering() {
+    let directory = tempfile::tempdir().unwrap();
+    fs_err::write(directory.path().join("inventory.toml"), stdout(&run(directory.path(), &["init"])))
+        .unwrap();
+    tempfile::Builder::new()
+        .prefix("secrets.toml")
+        .rand_bytes(0)
+        .tempfile_in(&directory)
+        .unwrap()
+        .keep()
+        .unwrap();
+    let refused = run(directory.path(), &["render", "inventory.toml", "--out", "out"]);
+    assert!(stderr(&refused).contains("contains no secrets"), "{}", stderr(&refused));
+    assert!(!refused.status.success() && !directory.path().join("out").exists());
+}
+
+#[test]
 fn two_renders_are_the_same_to_the_byte() {
     let directory = tempfile::tempdir().unwrap();
     let made = run(directory.path(), &["init", "--masters", "3"]);
