@@ -116,11 +116,11 @@ class History:
             for name in app.failed:
                 if name in self.replicas and not self._is_launched(app, name):
                     self.replicas[name] = FAILED_SINCE_SCALING
-            running = self._running(app)
-            # During a deployment, a running task may be the one that is being killed.
-            if len(running) != self.instances or app.is_deploying:
+            stopped = self._stopped_replicas(app)
+            # Until the deployment has killed enough tasks, a running one may be next. After an election, it can kill too many.
+            if len(self._running(app)) != self.instances or app.is_deploying and not all(self._is_killed(app, it) for it in stopped):
                 return
-            self._retire(self._stopped_replicas(app))
+            self._retire(stopped)
         for name in self.replicas:
             if not self._is_launched(app, name):
                 self.replicas[name] = STOPPED

@@ -421,6 +421,19 @@ class Search(unittest.TestCase):
             except (Violation, Refusal) as violation:
                 self.fail(f"seed {seed}: {violation}\n{', '.join(cluster.log)}\n{cluster.zookeeper}")
 
+    def test_the_survivor_returns_if_a_new_leader_repeats_a_scale_down_and_kills_it_too(self):
+        for victim in (0, 1):
+            cluster = Cluster(0)
+            cluster.zookeeper.instances, cluster.expected = 2, Expectation(2)
+            cluster.settle()
+            survivors = sorted(cluster.processes)
+            cluster.zookeeper.instances, cluster.zookeeper.victims = 1, set(survivors)
+            for name in (survivors.pop(victim), *survivors):
+                cluster.gate()
+                cluster.stop(name)
+            self.assertTrue(cluster.settle())
+            self.assertEqual(sorted(cluster.processes), survivors)
+
     def test_the_search_finds_the_faults_of_a_simpler_rule(self):
         with self.assertRaisesRegex(Violation, "runs in place of"):
             for seed in range(20):
