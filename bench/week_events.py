@@ -42,12 +42,7 @@ class Week:
         self._change("apply")
         self.cluster.prepare_agents()
         self.cluster.launch([database(), *web_services(self.version), *clients(balancer)])
-        self._release_spare_volume("/db")
         self.cluster.await_served(self.version, self.targets)
-
-    def _release_spare_volume(self, app: str) -> None:
-        """At a first launch, Marathon sometimes creates a second, empty volume, which strict checks report."""
-        self.cluster.must("apps recover", app, "--release", "--yes")
 
     def _add(self, *hosts: str) -> None:
         self.cluster.inventory["hosts"] += map(self.spare.pop, hosts)
@@ -115,7 +110,6 @@ class Week:
     def restart_database(self) -> None:
         """`status` must pass at once, since a failure is reported for only two minutes."""
         self.cluster.launch([docker_database()])
-        self._release_spare_volume("/docker-db")
         for _ in range(DATABASE_RESTARTS):
             self.cluster.must("apps restart", "/docker-db")
             self.cluster.must("status", "--strict")

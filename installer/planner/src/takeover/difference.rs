@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::planned::{DOCKER_WRAPPER, flag_directory, has_secrets, planned};
+use super::planned::{DOCKER_WRAPPER, LAUNCHER_DIRECTORY, flag_directory, has_secrets, planned};
 use super::values::{NETWORK_ISOLATOR, are_equal, default, items, matches, port, znode};
 use config::desired::DesiredHost;
 use config::resolve::is_volatile;
@@ -138,6 +138,7 @@ fn is_derived(desired: &DesiredHost, program: Program, setting: &str, running: &
         // A proxy on the host may be what protects Marathon.
         "http_address" => !running.starts_with("127.") && running != "localhost",
         "docker" => running == DOCKER_WRAPPER,
+        "launcher_dir" => running == LAUNCHER_DIRECTORY,
         // Docker's networks would stay behind in another kind of store, or below another path.
         "cluster-store" => {
             running.is_empty() || running.strip_prefix("etcd://").is_some_and(|it| !it.contains('/'))

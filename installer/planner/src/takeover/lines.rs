@@ -4,7 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use super::Difference;
-use super::planned::DOCKER_WRAPPER;
+use super::planned::{DOCKER_WRAPPER, LAUNCHER_DIRECTORY};
 use super::values::{NETWORK_ISOLATOR, items, matches, port, znode};
 use config::resolve::ClusterHost;
 use config::roles::{Catalogue, SettingKind, VarKind};
@@ -37,9 +37,10 @@ impl Line {
         host: &ClusterHost,
         roles: &Catalogue,
     ) -> Option<Self> {
-        // The wrapper would call itself.
-        line(program, setting, value, host, roles)
-            .filter(|line| !line.value.contains(redact::MARK) && value != DOCKER_WRAPPER)
+        // The wrapper would call itself, and nothing would fill the directory.
+        line(program, setting, value, host, roles).filter(|line| {
+            !line.value.contains(redact::MARK) && ![DOCKER_WRAPPER, LAUNCHER_DIRECTORY].contains(&value)
+        })
     }
 
     pub(crate) fn new(key: &str, value: impl ToString) -> Self {

@@ -6,6 +6,9 @@ use facts::running::{Program, Settings, assignments, settings};
 /// The wrapper that the agent calls in place of Docker's client.
 pub(super) const DOCKER_WRAPPER: &str = "/usr/local/libexec/calico-mesos-install/mesos-docker";
 
+/// The agent's `launcher_dir`, which a drop-in of its unit sets and fills.
+pub(super) const LAUNCHER_DIRECTORY: &str = "/run/mesos-launcher";
+
 /// The files with which `[access] secrets` gives a master, an agent and Marathon their credentials.
 const OF_SECRETS: [&str; 3] =
     ["/etc/mesos/zk-masters", "/etc/mesos/agent-credential", "/etc/marathon/mesos-secret"];

@@ -232,6 +232,15 @@ fn the_network_isolator_stays_in_the_list_if_it_is_the_only_one() {
 }
 
 #[test]
+fn the_tools_own_launcher_is_not_imported() {
+    let is_imported = |directory: &str| {
+        let flags = format!(r"--launcher_dir={directory}\u0000--gc_delay");
+        imported(&site(&[("--gc_delay", &flags)]), false).text.contains("launcher_dir")
+    };
+    assert_eq!(["/opt/mesos", "/run/mesos-launcher"].map(is_imported), [true, false]);
+}
+
+#[test]
 fn a_sites_agent_keeps_a_name_from_a_reverse_lookup() {
     let first_line = |edits: Edits<'_>, calico_only: bool| {
         let text = imported(&site(edits), calico_only).text;
