@@ -25,6 +25,20 @@ fn a_former_leader_is_told_from_a_busy_one() {
 }
 
 #[test]
+fn only_the_first_in_the_queue_has_missed_its_election_and_not_while_it_loads() {
+    let watchdog = Data::built_in().text("templates/marathon-watchdog/watchdog").unwrap();
+    let (functions, _) = watchdog.text().split_once("\nwhile ").unwrap();
+    let has_missed = |log: &str| {
+        let others =
+            format!("holds_port() {{ :; }}; has_stepped_down() {{ :; }}; journalctl() {{ echo '{log}'; }}");
+        Place::new().run(&format!("{functions}\n{others}\nport=8080 has_missed_election 7")).0
+    };
+    let logs =
+        ["Do not proxy to myself.", "Elected (Leader Interface)\nDo not proxy to myself.", "leader: None"];
+    assert_eq!(logs.map(has_missed), [true, false, false]);
+}
+
+#[test]
 #[ignore = "needs python3"]
 fn a_marathon_without_a_fixed_scheduler_port_has_led_once_it_holds_a_second_port() {
     let watchdog = Data::built_in().text("templates/marathon-watchdog/watchdog").unwrap();
