@@ -1,5 +1,7 @@
 //! Applications with persistent volumes: they keep their data through a reboot, and what they lose is named.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
 use crate::emergencies::Procedure;
@@ -56,7 +58,7 @@ pub(crate) fn data_outlasts_a_reboot_or_its_loss_is_named(lab: &mut Lab) {
     a_power_loss_keeps_the_agent_and_its_volume(lab, &born);
     a_lost_task_keeps_its_volume(lab, &born);
     no_task_gets_an_orphaned_volume(lab, &born);
-    a_removed_application_is_restored_with_its_data(lab, &born);
+    a_removed_application_is_restored_with_its_data(lab);
     an_interrupted_recovery_on_another_agent_is_finished(lab);
     lab.apps("remove", &["/plain", "--yes"]).exit(0);
     the_host_of_a_database_is_retired(lab);
@@ -293,7 +295,9 @@ fn the_host_of_a_database_is_retired(lab: &mut Lab) {
     lab.apply().exit(0);
 }
 
-fn a_removed_application_is_restored_with_its_data(lab: &Lab, born: &str) {
+fn a_removed_application_is_restored_with_its_data(lab: &Lab) {
+    let replicas = || BTreeSet::from(["agent-1", "agent-2"].map(|agent| lab.on(agent, BORN)));
+    let before = replicas();
     let mut edited = store(2);
     edited["env"] = json!({"EDITION": "3"});
     lab.launch_file(&edited).exit(0);
@@ -329,5 +333,6 @@ fn a_removed_application_is_restored_with_its_data(lab: &Lab, born: &str) {
 
     Procedure::on_page("docs/volumes.md", "a-lost-volume").finish(lab);
     lab.await_tasks(4);
-    assert_eq!(lab.on("agent-1", BORN), born);
+    // Marathon chooses the agent of each replacement.
+    assert_eq!(replicas(), before);
 }
