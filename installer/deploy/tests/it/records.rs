@@ -3,6 +3,7 @@
 use crate::bench::{Bench, Packages, packages, path, three};
 use config::receipt::Receipt;
 use deploy::event::Outcome;
+use deploy::mission::{NoTarget, Rollback, earlier_runs};
 use deploy::run::RunError;
 use facts::history::StoredRecord;
 use serde_json::{Value, json};
@@ -189,7 +190,14 @@ fn invented_runs_of_one_host_do_not_change_where_the_others_go() {
         host.records.extend(invented.map(|run| StoredRecord { run: run.to_owned(), text: text.clone() }));
         host.records.push(StoredRecord { run: "../x y".to_owned(), text });
     }
-    let done = bench.rollback(&three(&[(1, 7)]), None);
+    let first = bench.hosts.host("a").records[0].run.clone();
+    let done = bench.run(&three(&[(1, 7)]), |run| {
+        let histories = run.histories().unwrap();
+        let runs = earlier_runs(&histories, |_, host| host.as_str() == "a");
+        assert!(matches!(Rollback::new(&histories, &runs, None, None), Err(NoTarget::Doubtful { .. })));
+        Rollback::new(&histories, &runs, Some(&first), None).unwrap()
+    });
+    let done = done.unwrap();
     assert!(done.all_well(), "{done:?}");
     for host in bench.hosts.all() {
         assert_eq!(*host.files[&path(&1)].content, *"content 0\n", "{}", host.hostname);
