@@ -19,7 +19,8 @@ fn users_become_root_through_sudo_and_passwords_stay_secret() {
     let none = lab.apply().exit(1);
     assert_refused(&lab, &none, "sudo requires a password");
     let wrong = run_with(&lab, "not-the-password").exit(1);
-    assert_refused(&lab, &wrong, "sudo rejected the password");
+    assert_refused(&lab, &wrong, "sudo rejected");
+    assert!(wrong.to_string().contains("the password was not sent"), "{wrong}");
 
     // The password in the environment.
     let log = lab.path("run.log");
