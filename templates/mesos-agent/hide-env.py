@@ -69,7 +69,8 @@ def main() -> None:
         environment[b"PATH"] = PATH
     lines = []
     for name, value in variables.items():
-        if fits_file(name + b"=" + value):
+        # The client's own proxy settings override those in a file.
+        if fits_file(name + b"=" + value) and not name.lower().endswith(b"_proxy"):
             lines.append(name + b"=" + value + b"\n")
         elif OF_CLIENT.fullmatch(name):
             sys.exit(f"the task's variable {name.decode(errors='replace')} must be one line of text, since Docker's client would act on it")

@@ -21,7 +21,7 @@ from typing import Any, Dict, Iterator, List
 
 Json = Dict[str, Any]
 
-PROGRAMS = Path("/usr/libexec/mesos")
+RESOURCES = Path("/etc/mesos/agent-resources.json")
 HELD = Path("/run/mesos-volumes/held")
 PAUSED = Path("/run/mesos-volumes/paused")
 # Seconds.
@@ -71,12 +71,21 @@ def as_command(script: str) -> Json:
     return {"shell": True, "value": f"PATH=/usr/sbin:/usr/bin:/sbin:/bin && umask 022 && {script}"}
 
 
+def volume_roots(work: Path) -> Iterator[Path]:
+    """A mount disk is itself a volume (`getPersistentVolumePath` in src/slave/paths.cpp of 0.28.2)."""
+    yield work / "volumes"
+    resources = json.loads(RESOURCES.read_bytes()) if RESOURCES.exists() else []
+    for source in (resource["disk"]["source"] for resource in resources if "disk" in resource):
+        yield Path(source["mount"]["root"]) if "mount" in source else Path(source["path"]["root"]) / "volumes"
+
+
 def masks(sandbox: Path, hides_volumes: bool) -> Iterator[str]:
     """Yields the commands that hide the sandboxes and volumes of other tasks."""
     # WORK/slaves/AGENT/frameworks/FRAMEWORK/executors/EXECUTOR/runs/CONTAINER
     work = sandbox.parents[7]
     own = [sandbox, *(Path(os.path.normpath(os.readlink(str(entry)))) for entry in sandbox.iterdir() if entry.is_symlink())]
-    for root in [work / "slaves", work / "volumes"] if hides_volumes else [work / "slaves"]:
+    roots = [work / "slaves", *(volume_roots(work) if hides_volumes else [])]
+    for root in (root for root in roots if root not in own):
         # A relative path still leads below the mask, and `$PWD` above it.
         steps = [f"mkdir -p {quote(str(root))}", f"cd {quote(str(root))}", 'mount -n -t tmpfs -o mode=755,size=64k none "$PWD"']
         for path in (quote(str(path.relative_to(root))) for path in own if root in path.parents):
@@ -117,7 +126,7 @@ def protect_output() -> None:
 
 
 def main() -> None:
-    program, words = os.path.basename(sys.argv[0]), sys.argv[1:]
+    (links, program), words = os.path.split(sys.argv[0]), sys.argv[1:]
     # Python adds LC_CTYPE to its own environment.
     entries = Path("/proc/self/environ").read_bytes().split(b"\0")
     environment = dict(entry.split(b"=", 1) for entry in entries if b"=" in entry[1:])
@@ -130,7 +139,7 @@ def main() -> None:
         words[1:] = launch_flags(words[1:])
     # Python ignores it, and programs would inherit that. The agent ignores SIGPIPE itself.
     signal.signal(signal.SIGXFSZ, signal.SIG_DFL)
-    os.execve(str(PROGRAMS / program), [program, *words], environment)
+    os.execve(os.path.join(os.readlink(f"{links}/programs"), program), [program, *words], environment)
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@ pub(super) const DOCKER_WRAPPER: &str = "/usr/local/libexec/calico-mesos-install
 
 /// The agent's `launcher_dir`, which a drop-in of its unit sets and fills.
 pub(super) const LAUNCHER_DIRECTORY: &str = "/run/mesos-launcher";
+const LAUNCHER_DROP_IN: &str = "/etc/systemd/system/mesos-slave.service.d/launcher.conf";
 
 /// The files with which `[access] secrets` gives a master, an agent and Marathon their credentials.
 const OF_SECRETS: [&str; 3] =
@@ -44,6 +45,10 @@ pub(super) fn planned(program: Program, desired: &DesiredHost) -> Settings {
     if let Some(client) = settings.get_mut("docker").filter(|client| *client == DOCKER_WRAPPER) {
         let wrapped = text(desired, DOCKER_WRAPPER).lines().find_map(|line| line.strip_prefix("docker="));
         *client = wrapped.and_then(shlex::split).map_or_else(|| "docker".to_owned(), |words| words.concat());
+    }
+    if let Some(directory) = settings.get_mut("launcher_dir").filter(|it| *it == LAUNCHER_DIRECTORY) {
+        let link = text(desired, LAUNCHER_DROP_IN).lines().find_map(|line| line.split_once("ln -sfT "));
+        *directory = link.and_then(|(_, words)| shlex::Shlex::new(words).next()).unwrap_or_default();
     }
     settings
 }
