@@ -18,7 +18,7 @@ mod serving;
 mod tests;
 
 pub use before_reset::before_reset;
-pub use downtime::unknown_applications;
+pub use downtime::{last_failures, unknown_applications};
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;

@@ -6,6 +6,7 @@
 //! - `questions`: queries to services, programs and the host's resolver; `dns`: the format of DNS queries
 //! - `running`: the settings of programs that the tool did not install
 //! - `workload`: containers, listening ports and the agent's ID
+//! - `checkpoints`: an agent's records of its tasks, and why they ended
 //! - `trial`: a trial installation by the package manager
 //! - `compact`: reduces the memory used by the facts of many hosts
 //! - `health`: the evaluation of health checks
@@ -20,6 +21,7 @@
 //! The desired state determines what is queried. The `deploy` crate owns the connection to the host. [`history`] has
 //! the records of earlier runs, [`proof`] the responses for `verify`, and [`finding`] the result of any check.
 
+pub mod checkpoints;
 mod compact;
 mod data;
 pub mod dns;

@@ -34,7 +34,9 @@ impl Explain for Exposed {
     fn explanation(&self) -> Explanation {
         let error = Explanation::of(self);
         match self {
-            Self::Open { remedy, path, .. } => error.with_help(format!("Run `chmod {remedy} {path}`.")),
+            Self::Open { remedy, path, .. } => error.with_help(format!(
+                "Run `chmod {remedy} {path}`. If that has no effect, as on a Windows drive, move it to another file system."
+            )),
             Self::Planted { .. } => error.with_help("Move it to a directory that you own."),
             Self::Io(..) => error,
         }

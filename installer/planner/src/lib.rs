@@ -18,6 +18,7 @@ pub mod memory;
 pub mod omitted;
 pub mod overview;
 pub mod plan;
+pub mod promise;
 pub mod restore;
 pub mod rollout;
 pub mod takeover;

@@ -3,6 +3,7 @@
 
 mod actions;
 mod answer;
+mod checkpoints;
 mod data;
 mod profiles;
 mod workload;
@@ -103,6 +104,8 @@ pub struct MemoryHost {
     pub task_units: Option<[UnitName; 2]>,
     /// Tasks that a restart has killed.
     pub lost: Vec<String>,
+    /// The tasks that the next restart of the agent ends, each with the content of its file `task.updates`.
+    pub ending: BTreeMap<String, Vec<u8>>,
     /// The cleanup scripts that have run on the host after a unit was stopped, each with that unit.
     pub cleaned: Vec<(UnitName, String)>,
     /// The deleted files in which a service, such as the Mesos agent, had stored its identity. The set is cleared when
@@ -289,6 +292,7 @@ impl MemoryHost {
     /// network policy.
     pub fn ask(&self, questions: &[Question]) -> Vec<Answer> {
         let answer = |question: &Question| match question {
+            _ if let Some(answer) = self.checkpoints(question) => answer,
             Question::Resolve(name) => match self.names.get(name.as_str()) {
                 Some(address) => Answer::Bytes(format!("{address}\n").into_bytes()),
                 None => Answer::Failed { status: 2, said: String::new() },

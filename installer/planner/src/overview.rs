@@ -7,11 +7,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::checks::{Input, Subject, at};
 use crate::plan::{HostPlan, Interruption};
-use crate::takeover::{Line, added_settings, differences, former_marathon_user, pool_lines};
+use crate::takeover::{Line, added_settings, differences, former_marathon_user, pool_lines, quoted};
 use config::resolve::Cluster;
 use facts::running::Program;
 use model::HostName;
 use model::diagnostic::commas;
+
+const ALL_ADDRESSES: &str = "0.0.0.0";
 
 /// What a run changes in programs that the tool did not install.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -57,7 +59,13 @@ impl Overview {
         let drains = input.hosts.iter().filter(|subject| subject.plan.is_ok_and(HostPlan::drains)).count();
         for subject in used {
             let host = &subject.host.name;
-            let others = [pool_change(input.cluster, subject), wrapper_change(subject), user_change(subject)];
+            let others = [
+                pool_change(input.cluster, subject),
+                wrapper_change(subject),
+                user_change(subject),
+                listen_change(subject, Program::MesosMaster),
+                listen_change(subject, Program::MesosAgent),
+            ];
             for change in changes(input.cluster, subject).chain(others.into_iter().flatten()) {
                 settings.entry(change).or_default().push(host.clone());
             }
@@ -95,15 +103,37 @@ fn changes(cluster: &Cluster, subject: &Subject<'_>) -> impl Iterator<Item = Set
         !it.is_derived || it.setting == "cluster-store" || it.running.is_some() && it.planned.is_some()
     });
     shown.into_iter().map(move |difference| SettingChange {
-        keep: Vec::from_iter(
-            Line::keeping(&difference, subject.host, &cluster.roles).map(|line| line.to_string()),
-        ),
+        keep: Vec::from_iter(match difference.running.as_deref() {
+            Some(ALL_ADDRESSES) if difference.setting != "ip" => Some(listens_on_all()),
+            _ => Line::keeping(&difference, subject.host, &cluster.roles).map(|line| line.to_string()),
+        }),
         program: difference.program.to_string(),
         setting: difference.setting,
         running: difference.running.map(&general),
         planned: difference.planned.map(&general),
         hosts: Vec::new(),
     })
+}
+
+/// Without an address among its flags, Mesos listens on all of them, but reports only the one that it announces.
+fn listen_change(subject: &Subject<'_>, program: Program) -> Option<SettingChange> {
+    let settings = &subject.facts.running.services.get(&program)?.settings;
+    let has_address =
+        ["ip", "ip_discovery_command", "$LIBPROCESS_IP"].iter().any(|it| settings.contains_key(*it));
+    (subject.host.has(program.role()) && !has_address && !subject.host.listen.is_unspecified()).then(|| {
+        SettingChange {
+            program: program.to_string(),
+            setting: "listens on".to_owned(),
+            running: Some(format!("{ALL_ADDRESSES}, with loopback")),
+            planned: Some("only {address}".to_owned()),
+            keep: vec![listens_on_all()],
+            hosts: Vec::new(),
+        }
+    })
+}
+
+fn listens_on_all() -> String {
+    Line::new("listen", quoted(ALL_ADDRESSES)).to_string()
 }
 
 /// The one flag that changes on an agent that stays the site's.

@@ -156,7 +156,11 @@ fn missing_networks(session: &mut Session<'_>, apps: &[AppDefinition]) -> BTreeM
     }
     let error = |app: &AppDefinition| {
         let name = networks(app.json()).find(|name| missing.contains(name) && !queried.is_empty())?;
-        let help = format!("add `[networks.{name}]` to the inventory, and run `apply`");
+        let mut declared = session.cluster.policy.policy.profiles.keys();
+        let help = match declared.any(|group| group.kind() == policy::Kind::Network && group.name() == name) {
+            true => "the inventory declares it: run `apply`, or follow `status`".to_owned(),
+            false => format!("add `[networks.{name}]` to the inventory, and run `apply`"),
+        };
         Some((
             app.id(),
             Explanation::new(

@@ -1,6 +1,9 @@
-//! The applications whose downtime the operator accepts, and the refusals that offer this.
+//! The applications whose downtime a run is not to blame for, and the refusals that offer to accept it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use jiff::Timestamp;
 
 use super::{Departure, Move, because};
 use crate::api::Call;
@@ -8,7 +11,7 @@ use crate::hosts::Hosts;
 use crate::marathon::Marathon;
 use crate::places;
 use crate::procedure::Stop;
-use crate::view::{App, Task, View};
+use crate::view::{App, Task, View, apps_question};
 use config::resolve::Cluster;
 use model::diagnostic::{Explanation, beginning, closest, few};
 
@@ -38,6 +41,16 @@ pub fn unknown_applications(cluster: &Cluster, hosts: &mut dyn Hosts) -> Vec<Exp
         Explanation::new(format!("`--allow-downtime {name}` matches no application"), help)
     };
     cluster.allowed_downtime.iter().filter(|name| !ids.contains(&name.as_str())).map(error).collect()
+}
+
+/// By task, when its application last failed by itself. Empty if Marathon does not respond.
+pub fn last_failures(cluster: &Cluster, hosts: &mut dyn Hosts) -> BTreeMap<String, Timestamp> {
+    let apps = cluster.running("marathon").find_map(|host| {
+        App::list(hosts.answers(&host.name, &[apps_question(host)?], Duration::ZERO).first()?)
+    });
+    let failed =
+        apps.iter().flatten().filter_map(|app| Some((app, app.own_failure()?.timestamp.parse().ok()?)));
+    failed.flat_map(|(app, time)| app.live_tasks().map(move |task| (task.id.clone(), time))).collect()
 }
 
 impl Move {

@@ -35,6 +35,7 @@ use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 use crate::line::{Line, Summary};
 use crate::report::{Log, json_line};
+use crate::support::omitted::assuming;
 use crate::support::{dash, examples, help};
 
 /// Returns the closing section of `--help` and of the man page.
@@ -166,11 +167,19 @@ fn run(cli: &Cli) -> Result<Exit, Failure> {
         Command::Rollback(args) => {
             with_summary(&cli.common, "rollback", |common| rollback::run(common, args))
         }
-        Command::Status(args) => with_summary(&cli.common, "status", |common| status::run(common, args)),
-        Command::Verify(args) => with_summary(&cli.common, "verify", |common| verify::run(common, args)),
+        Command::Status(args) => {
+            with_summary(&cli.common, "status", |common| assuming(common, || status::run(common, args)))
+        }
+        Command::Verify(args) => {
+            with_summary(&cli.common, "verify", |common| assuming(common, || verify::run(common, args)))
+        }
         Command::Policy(args) => with_summary(&cli.common, "policy", |common| policy::run(common, args)),
-        Command::Logs(args) => with_summary(&cli.common, "logs", |common| logs::run(common, args)),
-        Command::Backup(args) => with_summary(&cli.common, "backup", |common| backup::run(common, args)),
+        Command::Logs(args) => {
+            with_summary(&cli.common, "logs", |common| assuming(common, || logs::run(common, args)))
+        }
+        Command::Backup(args) => {
+            with_summary(&cli.common, "backup", |common| assuming(common, || backup::run(common, args)))
+        }
         Command::Restore(args) => with_summary(&cli.common, "restore", |common| restore::run(common, args)),
         Command::Explain(args) => explain::run(&cli.common, args),
         Command::Report(args) => report::run(args),

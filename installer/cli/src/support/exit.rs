@@ -63,13 +63,19 @@ pub struct Failure {
     error: Box<Explanation>,
     /// Set if the error consists of errors in files, which are shown with their source lines.
     diagnostics: Option<Diagnostics>,
+    /// Set if the inventory omits keys whose defaults would change the cluster: the lines that it needs.
+    pub(super) omitted: Option<String>,
 }
 
 impl Failure {
     /// A failure with the status `exit`.
     pub fn new(exit: Exit, error: impl Into<Explanation> + Any) -> Self {
         let diagnostics = (&error as &dyn Any).downcast_ref().cloned();
-        Self { exit, error: Box::new(error.into()), diagnostics }
+        Self { exit, error: Box::new(error.into()), diagnostics, omitted: None }
+    }
+
+    pub(super) fn with_omitted(self, lines: String) -> Self {
+        Self { omitted: Some(lines), ..self }
     }
 
     /// A failure with exit status 2.

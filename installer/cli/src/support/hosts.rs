@@ -47,6 +47,7 @@ pub(crate) struct Prepared {
     inventory_path: Utf8PathBuf,
     pub(crate) interrupts: Interrupts,
     adopt: bool,
+    assumes_keys: bool,
     hosts: RemoteHosts<SshConnector>,
 }
 
@@ -55,7 +56,7 @@ impl Prepared {
     /// generated in memory, because planning needs them.
     pub(crate) fn load(common: &Common, args: &HostArgs) -> Result<Self, Failure> {
         let loaded = load::load_and_issue(common, &args.inventory)?;
-        let (prepared, closed) = Self::of(loaded, args, false)?;
+        let (prepared, closed) = Self::of(common, loaded, args, false)?;
         let mut sets = prepared.repository.iter().flat_map(Repository::sets);
         if prepared.cluster.mirrors.is_some()
             && let Some(set) = sets.find(|set| set.manifest.repodata.is_empty())
@@ -68,18 +69,21 @@ impl Prepared {
     /// Like [`Prepared::load`], but for commands that only inspect hosts: generates nothing, and works without a
     /// package repository.
     pub(crate) fn load_for_inspection(common: &Common, args: &HostArgs) -> Result<Self, Failure> {
-        Self::of(load::load_and_read(common, &args.inventory)?, args, false).map(|(prepared, _)| prepared)
+        Self::of(common, load::load_and_read(common, &args.inventory)?, args, false)
+            .map(|(prepared, _)| prepared)
     }
 
     /// Like [`Prepared::load_for_inspection`], but also includes the hosts that run other members of a selected host's
     /// ensembles.
     pub(crate) fn load_with_quorums(common: &Common, args: &HostArgs) -> Result<Self, Failure> {
-        Self::of(load::load_and_read(common, &args.inventory)?, args, true).map(|(prepared, _)| prepared)
+        Self::of(common, load::load_and_read(common, &args.inventory)?, args, true)
+            .map(|(prepared, _)| prepared)
     }
 
     /// Prepares a run from a loaded inventory. If the package repository cannot be used, the run is still prepared. The
     /// repository's error is then returned with it, so that the caller can decide whether the error matters.
     fn of(
+        common: &Common,
         loaded: load::Loaded,
         args: &HostArgs,
         with_quorums: bool,
@@ -135,6 +139,7 @@ impl Prepared {
             inventory_path: args.inventory.clone(),
             interrupts,
             adopt: args.adopt,
+            assumes_keys: common.assumed.get().is_some(),
             hosts,
         };
         Ok((prepared, closed))
@@ -174,8 +179,9 @@ impl Prepared {
         &'a self,
         reporter: &Reporter,
         lock: Option<&'a str>,
-        skip: BTreeSet<&'a str>,
+        mut skip: BTreeSet<&'a str>,
     ) -> RunOptions<'a> {
+        skip.extend(self.assumes_keys.then_some(planner::omitted::CHECK));
         RunOptions {
             cluster: &self.cluster,
             installed: &self.installed,

@@ -2,9 +2,10 @@
 //! command shows them.
 
 use std::io::{self, BufRead as _, BufReader, ErrorKind};
-use std::sync::OnceLock;
+use std::sync::{LazyLock, OnceLock};
 
 use camino::{Utf8Path, Utf8PathBuf};
+use jiff::Timestamp;
 
 use super::Failure;
 use super::cache::absolute;
@@ -20,10 +21,11 @@ const KEPT: usize = 50;
 const KEPT_CHANGES: usize = 10;
 const EXTENSION: &str = "jsonl";
 
-/// Returns a unique name for a new run: its start time and the process ID. The time is in UTC, so names sort correctly
+/// Returns the unique name of this process's run: its start time and the process ID. The time is in UTC, so names sort correctly
 /// across daylight saving changes. The process ID distinguishes runs that start in the same second.
 pub(crate) fn new_name() -> String {
-    format!("{}-{}", jiff::Timestamp::now().strftime("%Y%m%dT%H%M%SZ"), std::process::id())
+    static START: LazyLock<Timestamp> = LazyLock::new(Timestamp::now);
+    format!("{}-{}", START.strftime("%Y%m%dT%H%M%SZ"), std::process::id())
 }
 
 /// Creates the journal file for the run `name`, stores its path in `at`, and deletes the oldest journals. A failure is

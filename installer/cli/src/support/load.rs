@@ -108,7 +108,8 @@ fn home() -> Option<Utf8PathBuf> {
 
 fn with(common: &Common, path: &Utf8Path, access: Access) -> Result<Result<Loaded, Diagnostics>, Failure> {
     let data = common.data()?;
-    let mut parsed = inventory::read(path, home().as_deref()).map_err(Failure::usage)?;
+    let mut parsed =
+        inventory::read_with_keys(path, home().as_deref(), common.assumed.get()).map_err(Failure::usage)?;
     diagnostics::show_warnings(parsed.inventory.warnings.iter());
     let (of_files, missing_files) = inventory::check_files(&parsed.inventory, access != Access::Offline);
     parsed.diagnostics.extend(of_files.clone());

@@ -20,6 +20,7 @@ pub(crate) mod interrupt;
 pub(crate) mod journals;
 pub(crate) mod load;
 pub(crate) mod mixed_builds;
+pub(crate) mod omitted;
 mod refusal;
 pub(crate) mod saved_plan;
 pub(crate) mod selection;
@@ -73,6 +74,9 @@ pub struct Common {
     /// refused.
     #[arg(skip)]
     pub(crate) journal: OnceLock<Utf8PathBuf>,
+    /// The keys that the command adds to the inventory: see [`omitted::assuming`].
+    #[arg(skip)]
+    pub(crate) assumed: OnceLock<toml::Table>,
 }
 
 /// When to use colours.

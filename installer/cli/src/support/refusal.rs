@@ -15,8 +15,11 @@ impl From<RunError> for Failure {
         match error {
             RunError::Repository(_) | RunError::NoPackage(_) | RunError::Render(_) => Self::usage(error),
             RunError::Threads(cause) => Self::usage(local::NoThread::new(cause)),
-            RunError::Packages(_) | RunError::ForeignHost(_) | RunError::Omitted(_) | RunError::Cycle(_) => {
+            RunError::Packages(_) | RunError::ForeignHost(_) | RunError::Cycle(_) => {
                 Self::new(Exit::Refused, error)
+            }
+            RunError::Omitted(omissions) => {
+                Self::new(Exit::Refused, omissions.explanation).with_omitted(omissions.lines)
             }
             RunError::Checks(failed) => refusal(&failed, None),
             RunError::Whole(ref failed) => {

@@ -282,7 +282,7 @@ fn two_renders_are_the_same_to_the_byte() {
     let (a, b) = (tree(&directory.path().join("a")), tree(&directory.path().join("b")));
     assert_eq!(a, b);
     let isolation = a.iter().find(|(path, _)| path == "agent-2/etc/mesos-slave/isolation").unwrap();
-    assert_eq!(isolation.1, "cgroups/cpu,cgroups/mem,com_mesosphere_mesos_NetworkIsolator\n");
+    assert_eq!(isolation.1, "cgroups/cpu,cgroups/mem,namespaces/pid,com_mesosphere_mesos_NetworkIsolator\n");
 
     fs_err::create_dir(directory.path().join("mine")).unwrap();
     fs_err::write(directory.path().join("mine/x"), "").unwrap();

@@ -58,6 +58,36 @@ pub fn read(path: &Utf8Path, home: Option<&Utf8Path>) -> Result<Parsed, LoadErro
     read_with(path, home, &read_file)
 }
 
+/// Like [`read`], as if the file also had `keys`.
+///
+/// # Errors
+/// The file does not exist or cannot be read.
+pub fn read_with_keys(
+    path: &Utf8Path,
+    home: Option<&Utf8Path>,
+    keys: Option<&toml::Table>,
+) -> Result<Parsed, LoadError> {
+    read_with(path, home, &|file| {
+        let (identity, bytes) = read_file(file)?;
+        let extended = keys.filter(|_| file == path).and_then(|keys| {
+            let mut table = Source::decode(path.as_str(), &bytes).ok()?.text().parse().ok()?;
+            add_keys(&mut table, keys);
+            Some(table.to_string().into_bytes())
+        });
+        Ok((identity, extended.unwrap_or(bytes)))
+    })
+}
+
+fn add_keys(table: &mut toml::Table, keys: &toml::Table) {
+    for (key, value) in keys {
+        if let (toml::Value::Table(own), toml::Value::Table(more)) =
+            (table.entry(key).or_insert(value.clone()), value)
+        {
+            add_keys(own, more);
+        }
+    }
+}
+
 fn read_with(
     path: &Utf8Path,
     home: Option<&Utf8Path>,

@@ -33,7 +33,7 @@ pub use access::{Access, Firewall, FirewallKind};
 pub use external::{External, Written};
 pub use jump::JumpHost;
 pub(crate) use load::others_with_secrets;
-pub use load::{LoadError, check_files, read};
+pub use load::{LoadError, check_files, read, read_with_keys};
 pub use offer::Offer;
 pub use parse::{InventoryFile, Parsed};
 pub use policy::{PolicyTable, PolicyTables};

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{ENTER, HAS_DIGEST, LISTENS, MESOS_FLAGS, WRITTEN_BEFORE, joined};
+use super::{ENTER, HAS_DIGEST, LISTENS, MESOS_FLAGS, PROCESSES, WRITTEN_BEFORE, joined};
 
 /// The shell functions that role scripts can call, by name. Their definitions are stored without comments.
 #[derive(Debug, Clone)]
@@ -20,7 +20,9 @@ impl Library {
     /// and extends to the next function. A later definition replaces an earlier one of the same name.
     pub fn new<'a>(files: impl IntoIterator<Item = &'a str>) -> Self {
         let mut functions = BTreeMap::new();
-        for file in [ENTER, HAS_DIGEST, LISTENS, MESOS_FLAGS, WRITTEN_BEFORE].into_iter().chain(files) {
+        for file in
+            [ENTER, HAS_DIGEST, LISTENS, MESOS_FLAGS, PROCESSES, WRITTEN_BEFORE].into_iter().chain(files)
+        {
             let mut own: Vec<(String, String)> = Vec::new();
             for line in joined([file]).split_inclusive('\n') {
                 own.extend(defined(line).map(|name| (name.to_owned(), String::new())));

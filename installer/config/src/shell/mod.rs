@@ -24,6 +24,8 @@ pub const HOLD: &str = include_str!("hold.sh");
 pub const LISTENS: &str = include_str!("listens.sh");
 /// Shell functions that read the flags of a running Mesos process.
 const MESOS_FLAGS: &str = include_str!("mesos_flags.sh");
+/// Shell functions that tell the processes of tasks from others.
+const PROCESSES: &str = include_str!("processes.sh");
 /// `has_digest DIGEST FILE`: whether a file has the given digest.
 const HAS_DIGEST: &str = include_str!("has_digest.sh");
 /// The shell function `written_before PATTERN`. It searches the files that earlier runs of the tool wrote on the host,

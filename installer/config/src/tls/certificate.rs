@@ -10,8 +10,8 @@ use openssl::nid::Nid;
 use openssl::pkey::{Id, PKey, Private};
 use openssl::stack::Stack;
 use openssl::x509::store::X509StoreBuilder;
-use openssl::x509::verify::X509VerifyFlags;
-use openssl::x509::{X509, X509PurposeId, X509Ref, X509StoreContext};
+use openssl::x509::verify::{X509VerifyFlags, X509VerifyParam};
+use openssl::x509::{X509, X509PurposeId, X509Ref, X509StoreContext, X509StoreContextRef};
 
 use super::{LOCAL_ADDRESS, LOCAL_NAME};
 use crate::resolve::Certificate;
@@ -108,18 +108,64 @@ fn is_trusted(
     purpose: Option<X509PurposeId>,
     flags: X509VerifyFlags,
 ) -> Result<bool, ErrorStack> {
-    let Some((first, others)) = chain.split_first() else { return Ok(false) };
+    let mut parameters = X509VerifyParam::new()?;
+    parameters.set_flags(flags)?;
+    purpose.map(|purpose| parameters.set_purpose(purpose)).transpose()?;
+    Ok(verify(chain, authorities, &parameters, X509StoreContextRef::verify_cert)?.unwrap_or(false))
+}
+
+/// The certificate for whose sake the hosts' programs would reject a chain at the time `now`, with the cause. The
+/// validity period of `chain[0]` is left to the caller.
+pub(super) fn weak_link(
+    chain: &[X509],
+    authorities: &[X509],
+    now: Timestamp,
+) -> Result<Option<(String, &'static str)>, ErrorStack> {
+    let mut parameters = X509VerifyParam::new()?;
+    // The default of Enterprise Linux and Debian: no SHA-1, and RSA keys of at least 2048 bits.
+    parameters.set_auth_level(2);
+    parameters.set_time(now.as_second());
+    let found = verify(chain, authorities, &parameters, |context| {
+        if context.verify_cert()? {
+            let other = context.chain().into_iter().flatten().find(|link| has_other_curve(link));
+            return Ok(
+                other.map(|link| (common_name(link), "etcd supports only the curves P-256, P-384 and P-521"))
+            );
+        }
+        let cause = context.error().error_string();
+        let is_own_period =
+            context.error_depth() == 0 && (cause.contains("expired") || cause.contains("not yet valid"));
+        Ok((!is_own_period).then(|| (context.current_cert().map(common_name).unwrap_or_default(), cause)))
+    });
+    Ok(found?.flatten())
+}
+
+fn has_other_curve(certificate: &X509Ref) -> bool {
+    let curves = [Nid::X9_62_PRIME256V1, Nid::SECP384R1, Nid::SECP521R1].map(Some);
+    certificate
+        .public_key()
+        .and_then(|key| key.ec_key())
+        .is_ok_and(|key| !curves.contains(&key.group().curve_name()))
+}
+
+/// Returns `None` for an empty chain.
+fn verify<T>(
+    chain: &[X509],
+    authorities: &[X509],
+    parameters: &X509VerifyParam,
+    judge: impl FnOnce(&mut X509StoreContextRef) -> Result<T, ErrorStack>,
+) -> Result<Option<T>, ErrorStack> {
+    let Some((first, others)) = chain.split_first() else { return Ok(None) };
     let mut store = X509StoreBuilder::new()?;
     for authority in authorities {
         store.add_cert(authority.clone())?;
     }
-    store.set_flags(flags)?;
-    purpose.map(|purpose| store.set_purpose(purpose)).transpose()?;
+    store.set_param(parameters)?;
     let mut between = Stack::new()?;
     for certificate in others {
         between.push(certificate.clone())?;
     }
-    X509StoreContext::new()?.init(&store.build(), first, &between, |context| context.verify_cert())
+    X509StoreContext::new()?.init(&store.build(), first, &between, judge).map(Some)
 }
 
 /// Pairs the text `pem` with a one-line summary of the certificate: `what`, followed by the fingerprint and the expiry.

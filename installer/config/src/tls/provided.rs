@@ -205,6 +205,13 @@ impl Check<'_> {
                  the host's certificate file";
             return self.diagnostic(&self.files.cert, message, help);
         }
+        if let Ok(Some((name, cause))) = certificate::weak_link(chain, authorities, self.now) {
+            let message =
+                format!("the hosts would reject {path} because of the certificate `{name}`: {cause}");
+            let help = "get a chain of valid certificates that are signed with SHA-256 or better, and whose RSA keys \
+                 have at least 2048 bits";
+            self.diagnostic(&self.files.cert, message, help);
+        }
         let uses = [("servers", X509PurposeId::SSL_SERVER), ("clients", X509PurposeId::SSL_CLIENT)];
         let refused: Vec<&str> =
             uses.into_iter().filter(|(_, purpose)| !is_issued(Some(*purpose))).map(|(who, _)| who).collect();

@@ -441,6 +441,34 @@ fn the_operators_own_files_are_taken() {
 }
 
 #[test]
+fn a_chain_that_the_hosts_would_reject_is_refused_with_the_name_of_its_weak_link() {
+    let bench = Bench::new(FILES);
+    let issue = |name: &str, options: &str| {
+        let key =
+            if options.contains("-newkey") { "" } else { "-newkey ec -pkeyopt ec_paramgen_curve:P-256" };
+        bench.openssl(&format!(
+            "req -x509 {key} -nodes -keyout {name}.key -out {name}.pem -subj /CN={name} -days 30 {options}"
+        ));
+        openssl::x509::X509::from_pem(&fs_err::read(bench.path(&format!("{name}.pem"))).unwrap()).unwrap()
+    };
+    let root = [issue("root", "-sha1")];
+    for (of_issuer, of_host, expected) in [
+        ("", "", ""),
+        ("-days 1", "", "issuing: certificate has expired"),
+        ("-sha1", "", "issuing: CA signature digest algorithm too weak"),
+        ("", "-newkey rsa:1024", "host: EE certificate key too weak"),
+        ("", "-newkey ec -pkeyopt ec_paramgen_curve:brainpoolP256r1", "host: etcd supports only"),
+    ] {
+        let issuer = issue("issuing", &format!("-CA root.pem -CAkey root.key {of_issuer}"));
+        let chain = [issue("host", &format!("-CA issuing.pem -CAkey issuing.key {of_host}")), issuer];
+        let in_two_days = Timestamp::now() + jiff::SignedDuration::from_hours(48);
+        let found = super::certificate::weak_link(&chain, &root, in_two_days).unwrap();
+        let found = found.map(|(name, cause)| format!("{name}: {cause}")).unwrap_or_default();
+        assert!(found.starts_with(expected) && found.is_empty() == expected.is_empty(), "{found}");
+    }
+}
+
+#[test]
 fn all_that_is_wrong_with_the_operators_files_is_told_at_once() {
     let mut bench = Bench::new(GENERATE);
     bench.issue(now());

@@ -46,8 +46,7 @@ pub struct TaskState<'a> {
     pub host: &'a mut dyn Host,
     /// The result of the steps that were executed on the host so far.
     pub executed: &'a mut Executed,
-    /// Set in the first run on a host.
-    pub watch: Option<&'a mut Watch>,
+    pub watch: &'a mut Watch,
 }
 
 impl<'a> HostTask<'a> {
@@ -180,53 +179,51 @@ fn run(node: &Node, task: &HostTask<'_>, cancel: &Cancel, events: &Events) -> No
     let mut state = task.state();
     let TaskState { host, watch, .. } = &mut *state;
     let host = &mut **host;
-    let mut changes = 0;
-    let interrupted = |step: usize, changes: usize| {
-        let step = task.plan.steps[step].action.to_string();
-        NodeResult { changes, failed: Some((step, HostError::Interrupted)) }
-    };
+    let interrupted = |step: usize| (task.plan.steps[step].action.to_string(), HostError::Interrupted);
     if let Some(first) = steps.first().filter(|step| cancel.is_cancelled() && !task.plan.is_guarded(**step)) {
-        return interrupted(*first, changes);
+        return NodeResult { changes: 0, failed: Some(interrupted(*first)) };
     }
     // Store the receipt before the host's first change. If this run is interrupted, a later run then knows what it may
     // have left behind.
     if after.is_none()
-        && let Err(error) = prepare(host, task, watch.as_deref_mut())
+        && let Err(error) = prepare(host, task, watch)
     {
-        return NodeResult { changes, failed: Some(("prepare the host".to_owned(), error)) };
+        return NodeResult { changes: 0, failed: Some(("prepare the host".to_owned(), error)) };
     }
-    for batch in batches(steps, task.plan) {
-        // After an interrupt, stop here unless the step is guarded. A guarded step makes a change that can lock the
-        // operator out, and the host reverts that change unless a later step confirms it. Guarded steps therefore
-        // continue up to that confirmation.
-        if cancel.is_cancelled() && !task.plan.is_guarded(batch[0]) {
-            return interrupted(batch[0], changes);
+    let mut changes = 0;
+    let mut do_steps = |host: &mut dyn Host| {
+        for batch in batches(steps, task.plan) {
+            // After an interrupt, stop here unless the step is guarded. A guarded step makes a change that can lock the
+            // operator out, and the host reverts that change unless a later step confirms it. Guarded steps therefore
+            // continue up to that confirmation.
+            if cancel.is_cancelled() && !task.plan.is_guarded(batch[0]) {
+                return Err(interrupted(batch[0]));
+            }
+            let done = do_batch(host, batch, task.plan, events);
+            changes += done.changes;
+            if let Some((step, error)) = done.failed {
+                let is_harm = matches!(task.plan.steps[batch[0]].action, Action::StartContainers(_))
+                    && watch.compared().is_some();
+                return Err((step, if is_harm { HostError::Harmed(error.explanation()) } else { error }));
+            }
         }
-        let done = do_batch(host, batch, task.plan, events);
-        changes += done.changes;
-        if let Some((step, error)) = done.failed {
-            let is_harm = matches!(task.plan.steps[batch[0]].action, Action::StartContainers(_))
-                && watch.as_ref().is_some_and(|watch| watch.is_noted && !watch.is_skipped);
-            let error = if is_harm { HostError::Harmed(error.explanation()) } else { error };
-            return NodeResult { changes, failed: Some((step, error)) };
-        }
-    }
-    // The host keeps its place in the window meanwhile, so that harm stops the next restart.
-    if let Some(watch) = watch.as_ref().filter(|_| node.window.is_some())
-        && let Err(error) = watch.after_restart(host, cancel)
-    {
-        return NodeResult { changes, failed: Some((watch::COMPARISON.to_owned(), error)) };
-    }
+        Ok(())
+    };
+    // The host keeps its place in the window during the comparison, so that harm stops the next restart.
+    let done = if node.window.is_some() { watch.restart(host, cancel, do_steps) } else { do_steps(host) };
     let wait = task.last_wait.as_ref().filter(|_| steps.iter().any(|step| step + 1 == task.plan.steps.len()));
-    let error = wait.and_then(|wait| wait(host).err());
-    NodeResult { changes, failed: error.map(|error| ("wait for the host's tasks".to_owned(), error)) }
+    let waited = done.and_then(|()| {
+        wait.map_or(Ok(()), |wait| wait(host))
+            .map_err(|error| ("wait for the host's tasks".to_owned(), error))
+    });
+    NodeResult { changes, failed: waited.err() }
 }
 
 /// Prepares a host for its first change. Stores the receipt, which lists everything that the run may install on the
 /// host. If the plan uploads files, also deletes the earlier uploads that are no longer needed.
-fn prepare(host: &mut dyn Host, task: &HostTask<'_>, watch: Option<&mut Watch>) -> Result<(), HostError> {
+fn prepare(host: &mut dyn Host, task: &HostTask<'_>, watch: &mut Watch) -> Result<(), HostError> {
     let Some(intent) = task.intent.as_ref().filter(|_| task.plan.changes() > 0) else { return Ok(()) };
-    watch.map_or(Ok(()), |watch| watch.note(host))?;
+    watch.first_run.as_mut().map_or(Ok(()), |first_run| first_run.note(host))?;
     host.keep_with_next_change(intent)?;
     if task.plan.steps.iter().any(|step| matches!(step.action, Action::Upload(_))) {
         host.prune(&task.needed)?;

@@ -3,9 +3,9 @@
 //! A node is a group of consecutive steps on one host. A gate is a condition on a set of nodes, which other nodes wait
 //! for. A window limits the concurrent restarts of a role.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
-use planner::rollout::{Gate, GateId, Graph, Node, NodeId, Opens, Window};
+use planner::rollout::{Change, Gate, GateId, Graph, Node, NodeId, Opens, Window};
 
 /// The message for steps that are skipped because a dependency cycle keeps them from ever starting.
 const DEADLOCK: &str =
@@ -76,6 +76,26 @@ struct WindowState {
     unavailable: usize,
     /// The number of unfinished graph nodes whose steps may bring an unavailable host back into service.
     pending_recoveries: usize,
+    /// The changes that have not succeeded on any agent yet.
+    untried: BTreeSet<Change>,
+    /// Whether the running node is the first with its change.
+    is_trying: bool,
+}
+
+impl WindowState {
+    /// The place in the queue of the first node with an untried change. Agents with tasks come first.
+    fn next_trial(&self, graph: &Graph) -> Option<(usize, Change)> {
+        self.untried.first()?;
+        let changes =
+            self.queue.iter().enumerate().filter_map(|(place, id)| Some((place, graph.nodes[*id].change?)));
+        changes
+            .filter(|(_, change)| self.untried.contains(change))
+            .min_by_key(|(_, change)| !change.keeps_tasks)
+    }
+
+    fn can_try_tasks(&self, change: Change) -> bool {
+        self.untried.contains(&Change { keeps_tasks: true, ..change })
+    }
 }
 
 /// The state of the execution graph while it runs. `nodes`, `gates` and `windows` have the same indexes as the lists of
@@ -117,7 +137,8 @@ pub(crate) fn simulate(graph: &Graph) -> Simulation {
     let all = 0..graph.nodes.len();
     schedule.consider(all.clone().collect(), &mut turn);
     while let Some(node) = turn.begin.pop() {
-        graph.nodes[node].window.into_iter().for_each(|window| schedule.windows[window].running -= 1);
+        schedule.leave_window(node, true);
+        schedule.running -= 1;
         let next = schedule.end(node, NodeOutcome::Done);
         schedule.consider(next, &mut turn);
     }
@@ -146,6 +167,12 @@ impl<'g> Schedule<'g> {
                 ..WindowState::default()
             });
         }
+        for (node, state) in graph.nodes.iter().zip(&nodes) {
+            // An agent that is down has nothing to lose, and proves nothing.
+            if let (Some(window), Some(change), None) = (node.window, node.change, state.returns_to) {
+                windows[window].untried.insert(change);
+            }
+        }
         Self { graph, left: nodes.len(), nodes, gates, windows, running: 0, is_halted: false }
     }
 
@@ -160,9 +187,9 @@ impl<'g> Schedule<'g> {
     /// Records the result of a running node, and returns which nodes to start or skip next.
     pub(super) fn over(&mut self, node: NodeId, ended: NodeOutcome) -> Decisions {
         self.is_halted |= ended == NodeOutcome::Harmed;
+        self.leave_window(node, ended == NodeOutcome::Done);
         if let Some(window) = self.graph.nodes[node].window {
             let window = &mut self.windows[window];
-            window.running -= 1;
             // Count a failed restart towards the rollout's failure limit only if the host was in service before. If the
             // host was already down, the change being rolled out is not to blame.
             if ended != NodeOutcome::Done && self.nodes[node].returns_to.is_none() {
@@ -177,6 +204,17 @@ impl<'g> Schedule<'g> {
         }
         let next = self.end(node, ended);
         self.after_node(next)
+    }
+
+    fn leave_window(&mut self, node: NodeId, has_succeeded: bool) {
+        let Node { window: Some(window), change, .. } = &self.graph.nodes[node] else { return };
+        let window = &mut self.windows[*window];
+        window.running -= 1;
+        if std::mem::take(&mut window.is_trying)
+            && let Some(tried) = change.filter(|_| has_succeeded)
+        {
+            window.untried.retain(|it| it.kind != tried.kind || it.keeps_tasks && !tried.keeps_tasks);
+        }
     }
 
     /// Called when a running graph node has finished or was postponed. Lowers the count of running nodes, and decides
@@ -222,8 +260,8 @@ impl<'g> Schedule<'g> {
     /// Postpones `node`, which restarts a quorum's leader, until the other members have been restarted. The node must
     /// not have executed any step yet.
     pub(super) fn postpone(&mut self, node: NodeId) -> Decisions {
-        let Node { window, if_leader, .. } = &self.graph.nodes[node];
-        window.iter().for_each(|window| self.windows[*window].running -= 1);
+        self.leave_window(node, false);
+        let if_leader = &self.graph.nodes[node].if_leader;
         // Postpone at most one member of a quorum. If two members both claimed to be the leader, each would wait for
         // the other.
         if let Some(leader) = if_leader.as_ref().filter(|_| self.may_lead(node)) {
@@ -292,7 +330,8 @@ impl<'g> Schedule<'g> {
     /// failed, skips the queued ones instead.
     ///
     /// Hosts that are out of service count against the limit, and are restarted before the other hosts. One restart at
-    /// a time is always allowed, so that dead hosts cannot block a rollout.
+    /// a time is always allowed, so that dead hosts cannot block a rollout. The first restart with each change runs
+    /// alone.
     fn open(&mut self, id: usize, turn: &mut Decisions) {
         if self.is_halted {
             return self.close(id, "not restarted, because the run has done harm on another host", turn);
@@ -304,19 +343,28 @@ impl<'g> Schedule<'g> {
                 format!("not restarted, because {failures} of the earlier {} restarts failed", limit.name);
             return self.close(id, &why, turn);
         }
-        while self.windows[id].running < limit.at_once {
-            let Self { nodes, windows, .. } = self;
+        while self.windows[id].running < limit.at_once && !self.windows[id].is_trying {
+            let Self { nodes, windows, graph, running, .. } = self;
             let window = &mut windows[id];
             let is_away = |node: &NodeId| nodes[*node].returns_to.is_some();
             let sick =
                 (window.pending_recoveries > 0).then(|| window.queue.iter().position(is_away)).flatten();
             let is_alone = window.running + window.pending_recoveries == 0;
             let is_free = is_alone || window.running + window.unavailable < limit.at_once;
-            let Some(place) = sick.or(is_free.then_some(0)) else { break };
-            let Some(node) = window.queue.remove(place) else { break };
+            let trial = window.next_trial(graph).filter(|_| sick.is_none());
+            let next = match trial {
+                // An agent with tasks may yet get ready, and prove the change for both.
+                Some((_, change)) if !change.keeps_tasks && *running > 0 && window.can_try_tasks(change) => {
+                    None
+                }
+                Some((place, _)) => (is_free && window.running == 0).then_some(place),
+                None => sick.or(is_free.then_some(0)),
+            };
+            let Some(node) = next.and_then(|place| window.queue.remove(place)) else { break };
             // If this host was out of service, count it as restarting from now on, instead of as unavailable.
             window.unavailable -= usize::from(sick.is_some());
             window.running += 1;
+            window.is_trying = trial.is_some();
             self.begin(node, turn);
         }
     }
@@ -383,168 +431,4 @@ enum Verdict {
 }
 
 #[cfg(test)]
-mod tests {
-    use proptest::prelude::*;
-
-    use super::*;
-    use planner::rollout::IfLeader;
-
-    fn node(after: Option<NodeId>, gates: Vec<GateId>, window: Option<usize>) -> Node {
-        Node { host: 0, steps: vec![0], after, gates, window, if_leader: None }
-    }
-
-    fn role(nodes: Vec<NodeId>, at_least: usize) -> Gate {
-        let hosts = nodes.len();
-        Gate { nodes, opens: Opens::Role { role: "zookeeper".parse().unwrap(), at_least, hosts } }
-    }
-
-    fn window(at_once: usize, max_failures: usize) -> Window {
-        Window {
-            name: "mesos-agent".to_owned(),
-            at_once,
-            max_failures,
-            unavailable: 0,
-            returning: Vec::new(),
-        }
-    }
-
-    #[test]
-    fn hosts_that_are_out_of_service_count_and_are_restarted_first() {
-        // Three hosts are unavailable: the first node recovers one, the last node restarts an unhealthy one, and the
-        // third stays down.
-        let nodes = vec![
-            node(None, vec![], None),
-            node(None, vec![], Some(0)),
-            node(None, vec![], Some(0)),
-            node(None, vec![], Some(0)),
-        ];
-        let windows = vec![Window { unavailable: 3, returning: vec![0, 3], ..window(3, 0) }];
-        let graph = Graph { nodes, gates: vec![], windows };
-        for of_ill in [NodeOutcome::Done, NodeOutcome::Failed] {
-            let mut schedule = Schedule::new(&graph);
-            assert_eq!(schedule.start().begin, [0, 3]);
-            assert_eq!(schedule.over(3, of_ill).begin, [1]);
-            assert_eq!(schedule.over(0, NodeOutcome::Done).begin, [2]);
-        }
-
-        let windows = vec![Window { unavailable: 1, ..window(1, 0) }];
-        let graph = Graph { nodes: vec![node(None, vec![], Some(0))], gates: vec![], windows };
-        let mut schedule = Schedule::new(&graph);
-        assert_eq!(schedule.start().begin, [0], "a dead host stops no rollout");
-    }
-
-    #[test]
-    fn a_majority_is_enough_and_is_not_waited_past() {
-        let nodes = vec![
-            node(None, vec![], None),
-            node(None, vec![], None),
-            node(None, vec![], None),
-            node(None, vec![0], None),
-        ];
-        let graph = Graph { nodes, gates: vec![role(vec![0, 1, 2], 2)], windows: vec![] };
-        let mut schedule = Schedule::new(&graph);
-        assert_eq!(schedule.start().begin, [0, 1, 2]);
-        assert_eq!(schedule.over(0, NodeOutcome::Failed), Decisions::default());
-        assert_eq!(schedule.over(1, NodeOutcome::Done), Decisions::default());
-        assert_eq!(schedule.over(2, NodeOutcome::Done).begin, [3]);
-    }
-
-    #[test]
-    fn what_can_no_longer_be_reached_is_skipped_with_all_that_follows() {
-        let nodes = vec![node(None, vec![], None), node(None, vec![0], None), node(Some(1), vec![], None)];
-        let graph = Graph { nodes, gates: vec![role(vec![0], 1)], windows: vec![] };
-        let mut schedule = Schedule::new(&graph);
-        assert_eq!(schedule.start().begin, [0]);
-        let turn = schedule.over(0, NodeOutcome::Failed);
-        assert_eq!(turn.skip.iter().map(|(id, _)| *id).collect::<Vec<_>>(), [1, 2]);
-        insta::assert_snapshot!(turn.skip[0].1, @"this step needs zookeeper to be healthy on a majority of its 1 hosts, but too few are healthy");
-        assert!(schedule.finished());
-    }
-
-    #[test]
-    fn nodes_that_wait_for_each_other_are_skipped() {
-        let mut nodes = vec![node(None, vec![0], None), node(Some(0), vec![], None)];
-        let graph = Graph { nodes: nodes.clone(), gates: vec![role(vec![1], 1)], windows: vec![] };
-        assert_eq!(Schedule::new(&graph).start().skip.len(), 2);
-
-        nodes.push(node(None, vec![], None));
-        let graph = Graph { nodes, ..graph };
-        assert_eq!(simulate(&graph).stuck, [0, 1]);
-    }
-
-    #[test]
-    fn a_window_slides_and_closes_after_too_many_failures() {
-        let nodes = (0..5).map(|_| node(None, vec![], Some(0))).collect();
-        let graph = Graph { nodes, gates: vec![], windows: vec![window(2, 1)] };
-        let mut schedule = Schedule::new(&graph);
-        assert_eq!(schedule.start().begin, [0, 1]);
-        // Node 1 is slow, so the later nodes overtake it.
-        assert_eq!(schedule.over(0, NodeOutcome::Done).begin, [2]);
-        assert_eq!(schedule.over(2, NodeOutcome::Failed).begin, [3]);
-        let turn = schedule.over(3, NodeOutcome::Failed);
-        assert_eq!((turn.begin.as_slice(), turn.skip.len()), (&[][..], 1));
-        schedule.over(1, NodeOutcome::Done);
-        assert!(schedule.finished());
-    }
-
-    #[test]
-    fn a_service_whose_port_a_user_took_ends_no_other_restarts() {
-        let nodes = (0..3).map(|_| node(None, vec![], Some(0))).collect();
-        let graph = Graph { nodes, gates: vec![], windows: vec![window(1, 0)] };
-        let mut schedule = Schedule::new(&graph);
-        schedule.start();
-        assert_eq!(schedule.over(0, NodeOutcome::Displaced).begin, [1]);
-        assert_eq!(schedule.over(1, NodeOutcome::Displaced).skip.len(), 1, "the second one is a failure");
-    }
-
-    #[test]
-    fn a_leader_is_postponed_unless_a_follower_waits_for_it() {
-        let unit = r#"{"name": "a.service", "role": "a", "packages": [], "reads": [], "needs": [], "quorum": true, "health": [],
-            "patience": {"secs": 1, "nanos": 0}}"#;
-        let if_leader =
-            Some(Box::new(IfLeader { units: vec![serde_json::from_str(unit).unwrap()], gate: 0 }));
-        let member = |gates| Node { if_leader: if_leader.clone(), ..node(None, gates, Some(0)) };
-        let gates = vec![Gate { nodes: vec![0, 1], opens: Opens::AllButOne }, role(vec![0], 1)];
-        for (of_follower, order) in [(vec![], [1, 0]), (vec![1], [0, 1])] {
-            let nodes = vec![member(vec![]), member(of_follower)];
-            let graph = Graph { nodes, gates: gates.clone(), windows: vec![window(1, 0)] };
-            let mut schedule = Schedule::new(&graph);
-            assert!(schedule.start().begin == [0] && schedule.may_lead(0));
-            assert_eq!(schedule.postpone(0).begin, order[..1]);
-            assert!(!schedule.may_lead(0) && !schedule.may_lead(1));
-            assert_eq!(schedule.over(order[0], NodeOutcome::Done).begin, order[1..]);
-        }
-    }
-
-    proptest! {
-        /// Every node finishes, even after failures. No node starts before its dependencies, and no window exceeds its
-        /// limit.
-        #[test]
-        fn every_run_ends(
-            shape in prop::collection::vec((any::<bool>(), prop::collection::vec(any::<prop::sample::Index>(), 0..3), any::<bool>()), 1..30),
-            fails in prop::collection::vec(any::<bool>(), 30),
-            at_once in 1..4_usize,
-        ) {
-            let mut gates = Vec::new();
-            let nodes: Vec<Node> = shape.iter().enumerate().map(|(id, (chained, needs, windowed))| {
-                let first = gates.len();
-                gates.extend(needs.iter().filter(|_| id > 0).map(|need| role(vec![need.index(id)], 1)));
-                node(chained.then(|| id.checked_sub(1)).flatten(), (first..gates.len()).collect(), windowed.then_some(0))
-            }).collect();
-            let graph = Graph { nodes, gates, windows: vec![window(at_once, 1)] };
-            let mut schedule = Schedule::new(&graph);
-            let mut running: Vec<NodeId> = schedule.start().begin;
-            let mut done = vec![false; graph.nodes.len()];
-            while let Some(id) = running.pop() {
-                let windowed = running.iter().chain([&id]).filter(|id| graph.nodes[**id].window.is_some()).count();
-                prop_assert!(windowed <= at_once);
-                prop_assert!(graph.nodes[id].after.is_none_or(|before| done[before]));
-                done[id] = !fails[id];
-                let turn = schedule.over(id, if fails[id] { NodeOutcome::Failed } else { NodeOutcome::Done });
-                prop_assert!(turn.skip.iter().all(|(_, why)| !why.starts_with(DEADLOCK)));
-                running.extend(turn.begin);
-            }
-            prop_assert!(schedule.finished());
-        }
-    }
-}
+mod tests;

@@ -63,7 +63,7 @@ pub enum HostError {
     /// A multi-step procedure, such as draining an agent, stopped before it was complete.
     #[error("{}", .0.without_help())]
     Stopped(Explanation),
-    /// Something that ran before the host's first run does not run any more. No further host is restarted.
+    /// Something that the plan leaves running does not run any more. No further host is restarted.
     #[error("{}", .0.without_help())]
     Harmed(Explanation),
     /// The host rolled back changes because no new connection confirmed them.

@@ -88,6 +88,7 @@ impl Mission for Restore<'_> {
         Switches {
             // Tasks are not drained, because no scheduler is running that could move them.
             ends_tasks: true,
+            compares_tasks: false,
             ..Switches::default()
         }
     }

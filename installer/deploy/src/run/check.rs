@@ -223,8 +223,11 @@ impl Run<'_> {
         }
     }
 
-    /// Refuses every command, since the inventory describes another cluster than the one that runs.
+    /// Refuses the run, since the inventory describes another cluster than the one that runs.
     pub(super) fn refuse_omissions(&self) -> Result<(), RunError> {
+        if self.skips(omitted::CHECK) {
+            return Ok(());
+        }
         let cluster = self.options.cluster;
         let hosts = self.hosts.iter().filter_map(|host| {
             let facts = host.facts()?;

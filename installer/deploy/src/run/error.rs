@@ -3,6 +3,7 @@
 use facts::finding::Finding;
 use model::diagnostic::{Diagnostics, Explain, Explanation};
 use planner::archive::ArchiveError;
+use planner::omitted::Omissions;
 use planner::plan::PlanError;
 use repository::RepositoryError;
 
@@ -37,8 +38,8 @@ pub enum RunError {
     #[error("{}", .0.without_help())]
     ForeignHost(Explanation),
     /// The defaults of keys that the inventory omits would change a running cluster.
-    #[error("{}", .0.without_help())]
-    Omitted(Explanation),
+    #[error("{}", .0.explanation.without_help())]
+    Omitted(Box<Omissions>),
     /// Other runs hold the locks of all hosts.
     #[error("{}", .0.without_help())]
     Locked(Explanation),
@@ -69,7 +70,8 @@ impl Explain for RunError {
                 model::project::report_bug()
             )),
             Self::ForeignHost(hosts) => hosts.clone().and("Nothing was changed.".into()),
-            Self::Locked(explanation) | Self::Omitted(explanation) => explanation.clone(),
+            Self::Locked(explanation) => explanation.clone(),
+            Self::Omitted(omissions) => omissions.explanation.clone(),
             Self::Unconfirmed => error.with_help("Review the plan, and run the command again."),
             Self::Render(..)
             | Self::Checks(..)

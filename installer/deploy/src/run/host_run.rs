@@ -62,8 +62,8 @@ pub struct HostRun<'a> {
     pub(super) stops_early: Option<String>,
     /// The tasks that the host's drain does not move to other agents.
     pub(super) outage: apps::Outage,
-    /// Set if the run compares the host with its state before its first run.
-    pub(super) watch: Option<Watch>,
+    /// What the run compares with the host's earlier state.
+    pub(super) watch: Watch,
 }
 
 pub struct ConnectedHost<'a> {
@@ -138,7 +138,7 @@ impl<'a> HostRun<'a> {
             unknown: Vec::new(),
             stops_early: None,
             outage: apps::Outage::default(),
-            watch: None,
+            watch: Watch::default(),
         }
     }
 
@@ -368,7 +368,7 @@ impl<'a> HostRun<'a> {
         let needed = installed.chain(mirrored).collect();
         let host = self.connection.as_mut().ok()?.host.as_mut();
         self.executed = Executed::default();
-        let state = Mutex::new(TaskState { host, executed: &mut self.executed, watch: self.watch.as_mut() });
+        let state = Mutex::new(TaskState { host, executed: &mut self.executed, watch: &mut self.watch });
         Some(HostTask { plan, intent, needed, last_wait, state })
     }
 

@@ -68,6 +68,8 @@ pub struct Switches {
     pub tests_task_paths: bool,
     /// Whether the first run on a used host proves that it has harmed nothing.
     pub watches_first_runs: bool,
+    /// Whether a lost task that the plan did not announce stops the run.
+    pub compares_tasks: bool,
 }
 
 impl Default for Switches {
@@ -83,6 +85,7 @@ impl Default for Switches {
             takes_uploaded: false,
             tests_task_paths: false,
             watches_first_runs: false,
+            compares_tasks: true,
         }
     }
 }

@@ -8,7 +8,6 @@ mod check;
 mod confirm;
 mod elections;
 mod error;
-mod first_run;
 mod gather;
 mod guards;
 mod host_run;
@@ -26,6 +25,7 @@ mod task_path;
 mod unfinished;
 mod unknown;
 mod verify;
+mod watch;
 mod whole;
 
 pub use agree::{Operator, Stopped};
@@ -227,6 +227,7 @@ impl<'a> Run<'a> {
         self.check(mission, operator)?;
         self.plan_deletions();
         self.verify_packages(mission.switches().takes_uploaded)?;
+        self.promise_tasks(mission);
         self.simulate(mission)
     }
 
@@ -315,6 +316,7 @@ impl<'a> Run<'a> {
     /// Executes all plans in the mission's order.
     fn execute(&mut self, mission: &dyn Mission) -> Result<(), RunError> {
         let graph = self.graph(mission);
+        self.note_failures(&graph);
         let busy = self.hosts.iter().filter(|host| host.is_busy()).count();
         if busy > 0 {
             self.options.events.send(Event::Phase { phase: Phase::Execute, hosts: busy });

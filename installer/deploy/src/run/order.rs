@@ -12,7 +12,9 @@ impl Run<'_> {
     /// Builds the dependency graph that orders the steps of all hosts, as the mission requires.
     pub(super) fn graph(&self, mission: &dyn Mission) -> Graph {
         let hosts: Vec<PlannedHost<'_>> = self.hosts.iter().map(HostRun::planned).collect();
-        mission.order(&hosts, self.options.cluster.rollout)
+        let mut graph = mission.order(&hosts, self.options.cluster.rollout);
+        graph.classify_changes(&hosts, |host| self.hosts[host].watch.promise.is_some());
+        graph
     }
 
     /// Simulates the plans, and records where each host would stop even if no step fails.

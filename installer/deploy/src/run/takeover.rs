@@ -22,7 +22,7 @@ fn is_foreign(program: Program, facts: &Facts) -> bool {
     })
 }
 
-/// Fills [`Facts::running`]. A bare or installed host is not queried.
+/// Fills [`Facts::running`]. An installed host is not queried.
 pub(super) fn read_running(
     host: &mut dyn Host,
     facts: &mut Facts,
@@ -40,10 +40,18 @@ pub(super) fn read_running(
             && !facts.is_running(&unit.name)
             && unit.health.iter().any(|check| is_held(check.port))
     };
-    if takes_over || desired.units.iter().any(is_displaced) {
+    let is_in_use = takes_over || desired.units.iter().any(is_displaced);
+    // A daemon that a supervisor runs on another port would get a second instance.
+    let is_new = |program: &Program| {
+        is_foreign(*program, facts) && desired.roles.iter().any(|role| role.as_str() == program.role())
+    };
+    if is_in_use || [Program::MesosMaster, Program::MesosAgent, Program::Marathon].iter().any(is_new) {
         let mut running = Running::read(|questions| host.ask(questions, Duration::ZERO))?;
         running.services.retain(|program, _| is_foreign(*program, facts));
-        facts.running = Arc::new(running);
+        running.strays.retain(|program, _| is_foreign(*program, facts));
+        if is_in_use || running.strays.keys().any(is_new) {
+            facts.running = Arc::new(running);
+        }
     }
     Ok(())
 }

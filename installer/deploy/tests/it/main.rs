@@ -26,6 +26,7 @@ mod order;
 mod packages;
 mod policy;
 mod policy_host;
+mod promise;
 mod reboot;
 mod records;
 mod restore;

@@ -40,6 +40,8 @@ pub struct Running {
     /// The first name of each address in a master's `/etc/hosts`.
     pub names: BTreeMap<Ipv4Addr, model::HostName>,
     pub services: BTreeMap<Program, Service>,
+    /// How each master, agent or Marathon runs that is neither a task nor the main process of its role's unit.
+    pub strays: BTreeMap<Program, String>,
     pub containers: BTreeMap<Program, Container>,
     /// The addresses that belong to containers and tasks, and so to no host.
     pub container_networks: Vec<Ipv4Net>,
@@ -64,7 +66,7 @@ pub struct Running {
 /// A running program.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Service {
-    /// The unit of the process; `None` for a container.
+    /// The unit of the process; `None` for a container, and for a process that no unit has started directly.
     pub unit: Option<UnitName>,
     /// The settings that the program was started with.
     pub settings: Settings,
@@ -76,6 +78,8 @@ pub struct Service {
     pub user: Option<String>,
     /// Known only for Mesos, etcd and Docker.
     pub version: Option<model::Version>,
+    /// Its configuration file, if that has changed since it started. Known only for ZooKeeper and Docker.
+    pub edited_file: Option<String>,
     /// Whether the program is a stub of the release `lab`.
     pub is_stub: bool,
     /// The program's package. Known only for Docker.

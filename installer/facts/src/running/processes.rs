@@ -9,6 +9,7 @@ use ipnet::Ipv4Net;
 use super::settings::{Settings, assignments, settings};
 use super::{Companion, Peer, Program, Running, Service, calico, mesos};
 use crate::{Answer, Question};
+use config::shell::{joined, with_functions};
 use model::UnitName;
 use model::diagnostic::Explanation;
 
@@ -32,7 +33,7 @@ impl Items<'_> {
 }
 
 pub(super) fn question() -> Question {
-    Question::Script(config::shell::joined([include_str!("processes.sh")]))
+    Question::Script(with_functions(&joined([include_str!("processes.sh")])))
 }
 
 pub(super) fn parse(answer: &Answer) -> Result<Running, Explanation> {
@@ -42,7 +43,7 @@ pub(super) fn parse(answer: &Answer) -> Result<Running, Explanation> {
     for line in lines.ok_or("the response is incomplete or too long")?.lines() {
         let (kind, encoded) = line.split_once(' ').unwrap_or((line, ""));
         let bytes = BASE64_STANDARD.decode(encoded).map_err(|_| "an invalid response")?;
-        if ["unit", "container", "process"].contains(&kind) {
+        if ["unit", "stray", "container", "process"].contains(&kind) {
             processes.push(Items::default());
         }
         processes
@@ -87,11 +88,16 @@ fn add_process(running: &mut Running, process: &Items<'_>, inherited: &Settings)
         let settings = settings(program, &words, &assignments(process.text("environment").split('\0')));
         return running.add_container(program, &record, settings);
     }
-    if !process.0.contains_key("unit") {
+    // Tasks have no user here.
+    if !process.0.contains_key("unit") && (program == Program::Docker || !process.0.contains_key("user")) {
         return;
     }
+    let is_own = process.text("unit") == program.unit();
+    if !is_own && program.is_of_mesos() {
+        running.strays.entry(program).or_insert_with(|| starter(process));
+    }
     // Of two instances, a run replaces the one in the role's unit.
-    if running.services.contains_key(&program) && process.text("unit") != program.unit() {
+    if process.0.contains_key("process") || running.services.contains_key(&program) && !is_own {
         return;
     }
     let mut variables = match program {
@@ -107,10 +113,11 @@ fn add_process(running: &mut Running, process: &Items<'_>, inherited: &Settings)
     let package = process.text("package").lines().find_map(|line| line.split_once('='));
     let mut service = Service {
         unit,
-        is_packaged: program.is_packaged(&words, process.text("user")),
+        is_packaged: process.0.contains_key("unit") && program.is_packaged(&words, process.text("user")),
         settings: settings(program, &words, &variables),
         package: package.and_then(|(name, _)| name.parse().ok()),
         version: package.and_then(|(_, version)| version.parse().ok()),
+        edited_file: Some(format!("{:.200}", process.text("edited"))).filter(|file| !file.is_empty()),
         ..Service::default()
     };
     if program == Program::Etcd {
@@ -130,6 +137,15 @@ fn add_process(running: &mut Running, process: &Items<'_>, inherited: &Settings)
     if program == Program::Docker {
         add_containers(running, process);
         running.container_networks.extend(networks(process.text("container-addresses")));
+    }
+}
+
+/// How a process runs that is not the main process of its role's unit.
+fn starter(process: &Items<'_>) -> String {
+    match (process.text("unit"), process.text("stray")) {
+        ("", "") => format!("outside a unit, as {:.32}", process.text("user")),
+        ("", unit) => format!("under a supervisor in {unit:.100}"),
+        (unit, _) => format!("in {unit:.100}"),
     }
 }
 

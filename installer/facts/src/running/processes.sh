@@ -1,14 +1,13 @@
 # shellcheck shell=bash
-# Prints the cluster's programs as lines `KIND BASE64`. Each process starts with a line `unit`, `container` or `process`.
+# Prints the cluster's programs as lines `KIND BASE64`. Each process starts with a line `unit`, `stray`, `container` or `process`.
 
 # item KIND: prints up to 256 KiB of its input.
 item() { echo "$1 $(head -c 262144 | base64 -w0)"; }
 
-# is_service PID: sets $unit. Tasks and users can run the same programs, so only a unit's main process counts, or its child if the
-# main process is a start script.
+# is_service PID: whether it is a unit's main process, or the child of its start script. Sets $unit and $main.
 is_service() {
-    local line main
-    unit=''
+    local line
+    unit='' main=''
     while read -r line; do
         [[ ! $line =~ ^[0-9]+:(name=systemd)?:.*/system\.slice/(.*/)?([^/]+\.service)$ ]] || unit=${BASH_REMATCH[3]}
     done <"/proc/$1/cgroup"
@@ -16,6 +15,19 @@ is_service() {
     main=${main#*=}
     [ "$main" != "$1" ] || return 0
     [[ /proc/$main/exe -ef /bin/sh || /proc/$main/exe -ef /bin/bash ]] && grep -qx "PPid:.$main" "/proc/$1/status"
+}
+
+# is_trusted PID: whether root or a supervisor has started it. Any user can run the same programs, with forged settings.
+is_trusted() { grep -qE "^(Uid:.0.0.0.0|PPid:.${main:-none})\$" "/proc/$1/status"; }
+
+# is_fork PID: a daemon's child has the same arguments until it starts its own program.
+is_fork() { [ "$(md5sum <"/proc/$1/cmdline")" = "$(md5sum <"/proc/$(parent_of "$1")/cmdline")" ]; }
+
+# edited FILE: prints the name of a file that has changed since $unit started.
+edited() {
+    local since
+    [ -n "$unit" ] && since=$(systemctl show -p ExecMainStartTimestamp -- "$unit") && since=$(date -d "${since#*=}" +%s) || return
+    find -H "$1" -newermt "@$((since + 1))" | item edited
 }
 
 docker_api() { curl -s -m 8 --noproxy '*' --unix-socket /var/run/docker.sock "http://docker$1"; }
@@ -31,6 +43,7 @@ zookeeper() (
     cd "/proc/$1/cwd" && [ -f "$2" ] || exit
     directory=$(sed -n 's/^ *dataDir *= *\([^[:space:]]*\).*/\1/p' "$2")
     { cat "$2" && echo && sed -n '1s/^[0-9]\+$/myid=&/p' "$directory/myid"; } | item configuration
+    edited "$2"
 )
 
 # docker_daemon PID
@@ -38,6 +51,7 @@ docker_daemon() {
     local program name
     program=$(readlink "/proc/$1/exe")
     rpm -qf --qf '%{NAME}=%{VERSION}\n' "${program% (deleted)}" /usr/bin/dockerd | item package
+    edited /etc/docker/daemon.json
     for name in calico-node calico-libnetwork; do
         docker_api "/containers/$name/json" | item "$name"
     done
@@ -63,19 +77,23 @@ others=0
 # shellcheck disable=SC2013 # the paths contain no spaces
 for file in $(grep -lszE "$programs" /proc/[0-9]*/cmdline); do
     pid=${file//[!0-9]/} words=()
-    if ! is_service "$pid"; then
-        if is_contained "$pid"; then
-            echo "$container" | item container
-            item arguments <"$file"
-            item environment <"/proc/$pid/environ"
+    if is_service "$pid"; then
+        echo "$unit" | item unit
+    elif is_contained "$pid"; then
+        echo "$container" | item container
+        item arguments <"$file"
+        item environment <"/proc/$pid/environ"
+        continue
+    elif is_trusted "$pid" && ! is_task "$pid" && ! is_fork "$pid"; then
+        echo "$unit" | item stray
+    else
         # Any user can start these, so their number is limited.
-        elif [ $((others += 1)) -le 200 ]; then
-            head -c 300 "$file" | item process
-        fi
+        [ $((others += 1)) -le 200 ] || continue
+        head -c 4000 "$file" | item process
+        is_task "$pid" || is_fork "$pid" || stat -c %U "/proc/$pid" | item user
         continue
     fi
     while IFS= read -r -d '' word; do words+=("$word"); done <"$file"
-    echo "$unit" | item unit
     item arguments <"$file"
     item environment <"/proc/$pid/environ"
     readlink "/proc/$pid/cwd" | item directory

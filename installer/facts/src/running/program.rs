@@ -102,6 +102,11 @@ impl Program {
         words.iter().any(|word| paths.iter().any(|path| word.starts_with(path)))
     }
 
+    /// Whether a second instance on a host would join the same cluster.
+    pub(super) fn is_of_mesos(self) -> bool {
+        matches!(self, Self::MesosMaster | Self::MesosAgent | Self::Marathon)
+    }
+
     pub(super) fn is_java(self) -> bool {
         matches!(self, Self::Marathon | Self::ZooKeeper)
     }

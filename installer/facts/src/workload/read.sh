@@ -7,19 +7,6 @@ ask_daemon() { timeout 8 docker -H unix:///var/run/docker.sock "$@"; }
 
 property() { systemctl show -p "$2" -- "$1" | cut -d = -f 2-; }
 
-# parent_of PID
-parent_of() { sed -n 's/^PPid:\t//p' "/proc/$1/status"; }
-
-# is_task PID: a server may overwrite its own environment, but not that of its executor.
-is_task() {
-    local pid=$1
-    while [ "${pid:-0}" -gt 1 ]; do
-        ! grep -qszE '^MESOS_(EXECUTOR_ID|SANDBOX)=' "/proc/$pid/environ" || return 0
-        pid=$(parent_of "$pid")
-    done
-    return 1
-}
-
 # containers: describes those that run, and those that a run has noted.
 containers() {
     local running all ids

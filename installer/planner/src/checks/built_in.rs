@@ -5,7 +5,8 @@ use super::{
     Check, Input, Problem, architecture, clock, containers, data_space, downgrade, etcd_upgrade, firewall,
     flags, frameworks, host, identity, images, layout, left_out, membership, mounts, moved_data,
     other_clusters, peers, policy, ports, protections, remaining, repositories, requirements, restore,
-    running_apps, secrets, security, source_address, tls, transaction, undo, unit_files, update, work_dir,
+    running_apps, secrets, security, source_address, tls, transaction, unapplied, undo, unit_files, update,
+    work_dir,
 };
 use facts::finding::{Finding, Level};
 
@@ -53,10 +54,20 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
              records (no other check runs if this one fails)",
         looks_at: "the running programs, with their units, command lines and users",
         why: "the daemon would run beside its replacement, or the replacement would start on unknown data",
-        remedy: "use `[external.*]` or `init --import --calico-only`, or install a new cluster",
+        remedy: "use `[external.*]`, or `init --import` with `--calico-only` and `--replace-agents`",
         level: Level::Failed,
         commands: &[Apply],
         judge: Judge::Facts(layout::unknown),
+    },
+    BuiltIn {
+        name: unapplied::UNAPPLIED,
+        about: "a daemon that the tool did not start comes back from its restart with no setting that the plan omits",
+        looks_at: "the running flags, and the units, drop-ins and files that the next start would read",
+        why: "an edit that nobody has applied could keep the daemon down, or make an agent kill its tasks",
+        remedy: "undo the edit",
+        level: Level::Failed,
+        commands: &[Apply, Rollback, Reboot, Reset],
+        judge: Judge::Facts(unapplied::problems),
     },
     BuiltIn {
         name: "ownership",
@@ -629,6 +640,17 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         remedy: "start the containers again; accept a changed ID by skipping the check for that host",
         level: Level::Failed,
         commands: &[Apply],
+        judge: Judge::Engine,
+    },
+    BuiltIn {
+        name: super::LOST_TASKS,
+        about: "after each restart on an agent, the tasks that the plan did not announce to kill still run, unless \
+             they have finished, were stopped by their framework, or were crashing already",
+        looks_at: "the agent's checkpoints, before and after the restart",
+        why: "a fault that no other check foresees must not reach further agents",
+        remedy: "find the cause on that agent before you run the command again",
+        level: Level::Failed,
+        commands: &[Apply, Rollback, Reboot, Reset],
         judge: Judge::Engine,
     },
     BuiltIn {

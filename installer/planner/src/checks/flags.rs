@@ -30,6 +30,11 @@ fn strays<'a>(subject: &'a Subject<'_>, covered: &'a BTreeSet<String>) -> impl I
             let name = path.rsplit('/').next().unwrap_or_default();
             let is_flag =
                 name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "_-?".contains(c));
+            // A daemon that is taken over would get a flag that the plan does not show.
+            let keep = match subject.facts.running.services.is_empty() {
+                true => " To keep the file, pass `--skip-check stray-flags`.",
+                false => "",
+            };
             let (seen, remedy) = match (given_by.strip_prefix("vars."), is_flag) {
                 (var, _) if namesake.is_some() => (
                     format!("{path} is a file, but the tool needs a directory there"),
@@ -39,16 +44,11 @@ fn strays<'a>(subject: &'a Subject<'_>, covered: &'a BTreeSet<String>) -> impl I
                     format!(
                         "{path} is not managed by the inventory, and sets the {program} option `--{name}`"
                     ),
-                    format!(
-                        "Set the option in `[vars] {var}`, or delete the file. To keep the file, pass \
-                         `--skip-check stray-flags`."
-                    ),
+                    format!("Set the option in `[vars] {var}`, or delete the file.{keep}"),
                 ),
                 (None, true) => (
                     format!("{path} is not managed by the inventory, but {program} reads it"),
-                    "Set the host's `attributes`, or delete the file. To keep the file, pass \
-                     `--skip-check stray-flags`."
-                        .to_owned(),
+                    format!("Set the host's `attributes`, or delete the file.{keep}"),
                 ),
                 (_, false) => (
                     format!(

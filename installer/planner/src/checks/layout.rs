@@ -14,6 +14,7 @@ pub(super) fn unknown(input: &Input<'_>) -> Vec<Problem> {
     let programs = |Subject { host, facts, .. }: &Subject<'_>| {
         let is_found = |program: &Program| {
             facts.running.services.contains_key(program)
+                || facts.running.strays.contains_key(program)
                 || !program.unit().parse().is_ok_and(|it| facts.is_running(&it))
         };
         // Even an agent that stays the site's is drained and restarted through its unit.

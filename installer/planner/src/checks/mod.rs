@@ -48,6 +48,7 @@ mod security;
 mod source_address;
 mod tls;
 mod transaction;
+mod unapplied;
 mod undo;
 mod unit_files;
 mod update;
@@ -76,6 +77,9 @@ use repository::PackageSet;
 
 /// The name of the check that compares a host with its state before its first run.
 pub const FIRST_RUN: &str = "first-run";
+
+/// The name of the check that compares an agent's tasks before and after each restart.
+pub const LOST_TASKS: &str = "lost-tasks";
 
 /// The name under which unreadable settings are reported.
 pub const UNKNOWN: &str = "unknown";

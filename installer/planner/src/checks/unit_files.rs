@@ -36,10 +36,13 @@ fn problem(subject: &Subject<'_>, unit: &ManagedUnit, path: &str) -> Option<Prob
         return Some(subject.problem(
             if is_new && !package.provided { Level::Excluded } else { Level::Warned },
             format!("{path} overrides the packaged {name}, so the service may ignore the inventory"),
-            format!(
-                "Move the file away, and run `systemctl daemon-reload`. If {name} runs, leave it running until the \
-                 run replaces it. To keep its data, set the role's data directory to it."
-            ),
+            match subject.facts.is_running(name) && is_new {
+                true => "Do not change how the running service starts. See docs/existing-clusters.md#layouts.",
+                false => {
+                    "Move the file away, and run `systemctl daemon-reload`. To keep the service's data, set the role's \
+                     data directory to it."
+                }
+            },
         ));
     }
     // Drop-ins are the usual way to tune a service, so they are reported only when the tool takes it over.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::Options;
 use super::site::{Site, SiteHost};
 use facts::running::{Program, Server};
 use model::HostName;
@@ -23,8 +24,11 @@ pub(super) struct Ensembles<'a> {
 impl<'a> Ensembles<'a> {
     /// # Errors
     /// Calico needs a new etcd, and every host already runs one.
-    pub(super) fn of(site: &'a Site, calico_only: bool) -> Result<Self, Explanation> {
-        let external_zookeeper = if calico_only { BTreeSet::new() } else { external_zookeeper(site) };
+    pub(super) fn of(site: &'a Site, options: Options<'_>) -> Result<Self, Explanation> {
+        let Options { calico_only, replaces_agents, .. } = options;
+        let needs_zookeeper = !calico_only || replaces_agents;
+        let external_zookeeper =
+            if needs_zookeeper { external_zookeeper(site, calico_only) } else { BTreeSet::new() };
         let mut ensembles = Self { external_zookeeper, ..Self::default() };
         let is_unknown = |host: &SiteHost| host.running.calico.is_some() && host.has_obstacle(Program::Etcd);
         if !site.hosts.iter().any(is_unknown) {
@@ -60,14 +64,17 @@ fn for_all(site: &Site, from: &SiteHost, Server { host, port }: &Server) -> Stri
     }
 }
 
-/// The masters' servers, if one of them cannot be taken over, or if none is a service on a host that was read.
-fn external_zookeeper(site: &Site) -> BTreeSet<String> {
+/// The masters' servers, unless all of them are taken over.
+fn external_zookeeper(site: &Site, calico_only: bool) -> BTreeSet<String> {
     let mut servers = Vec::new();
     for master in &site.hosts {
         servers.extend(master.running.zookeeper_servers().into_iter().map(|server| (master, server)));
     }
     let mut hosts = servers.iter().filter_map(|(master, server)| site.locate(master, server.host.as_str()));
-    if !hosts.any(|host| host.has_obstacle(Program::ZooKeeper)) && site.runs(Program::ZooKeeper) {
+    if !calico_only
+        && !hosts.any(|host| host.has_obstacle(Program::ZooKeeper))
+        && site.runs(Program::ZooKeeper)
+    {
         return BTreeSet::new();
     }
     servers.iter().map(|(master, server)| for_all(site, master, server)).collect()

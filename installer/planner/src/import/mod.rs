@@ -49,8 +49,7 @@ pub fn import(site: &Site, options: &Options<'_>, data: &Data) -> Result<Importe
     let mut draft = outline(site, *options, data)?;
     let (mut warnings, mut errors) = (unmanaged::of_site(site), unread(site, options.calico_only));
     if !site.runs(Program::Marathon) {
-        warnings
-            .push("no host runs Marathon as a systemd service, so the tool cannot drain agents".to_owned());
+        warnings.push("no host that was read runs Marathon, so the tool cannot drain agents".to_owned());
     }
 
     keep_off(&mut draft);
@@ -90,10 +89,9 @@ pub fn import(site: &Site, options: &Options<'_>, data: &Data) -> Result<Importe
 /// The inventory without any settings.
 fn outline<'a>(site: &'a Site, options: Options<'a>, data: &Data) -> Result<Draft<'a>, Explanation> {
     let first = site.hosts.first().ok_or("no host was read")?;
-    unmanaged::check_layout(site, options.calico_only)?;
+    unmanaged::check_layout(site, options)?;
     if !first.runs(Program::MesosMaster) {
-        let message =
-            format!("cannot import from {}: no systemd service runs a Mesos master there", first.name);
+        let message = format!("cannot import from {}: no Mesos master runs there", first.name);
         return Err(Explanation::new(message, "Pass the name or address of a running master."));
     }
     let of_host = |host: &SiteHost| roles::containerizers(host, options.calico_only);
@@ -101,10 +99,10 @@ fn outline<'a>(site: &'a Site, options: Options<'a>, data: &Data) -> Result<Draf
     if containerizers.is_empty() {
         containerizers.insert("docker");
     }
-    let ensembles = Ensembles::of(site, options.calico_only)?;
+    let ensembles = Ensembles::of(site, options)?;
     let host = |found: &'a SiteHost| {
         let own = Some(of_host(found)).filter(|own| !own.is_empty() && *own != containerizers);
-        let roles = roles::roles(found, &ensembles, options.calico_only);
+        let roles = roles::roles(found, &ensembles, options);
         Host { found, roles, lines: Vec::from_iter(own.map(|own| Line::list("containerizers", own))) }
     };
     let mut hosts = Vec::from_iter(site.hosts.iter().map(host).filter(|host| !host.roles.is_empty()));
@@ -116,7 +114,7 @@ fn outline<'a>(site: &'a Site, options: Options<'a>, data: &Data) -> Result<Draf
     Ok(Draft {
         options,
         name: name.unwrap_or("mesos"),
-        release: release::select(site, options.calico_only, data)?,
+        release: release::select(site, options.calico_only && !options.replaces_agents, data)?,
         provided: packages.map(|package| package.as_str()).collect(),
         containerizers,
         ensembles,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::draft::Host;
+use super::draft::{Host, Options};
 use super::ensembles::Ensembles;
 use super::site::SiteHost;
 use facts::running::Program;
@@ -17,7 +17,8 @@ pub(super) fn containerizers(host: &SiteHost, calico_only: bool) -> BTreeSet<&'s
     [mesos.then_some("mesos"), docker.then_some("docker")].into_iter().flatten().collect()
 }
 
-pub(super) fn roles(host: &SiteHost, ensembles: &Ensembles<'_>, calico_only: bool) -> Vec<&'static str> {
+pub(super) fn roles(host: &SiteHost, ensembles: &Ensembles<'_>, options: Options<'_>) -> Vec<&'static str> {
+    let Options { calico_only, replaces_agents, .. } = options;
     let containerizers = containerizers(host, calico_only);
     let is_docker_agent = containerizers.contains("docker");
     let role = |program: Program| match program {
@@ -26,7 +27,8 @@ pub(super) fn roles(host: &SiteHost, ensembles: &Ensembles<'_>, calico_only: boo
         Program::ZooKeeper if calico_only || !ensembles.external_zookeeper.is_empty() => None,
         Program::MesosMaster if calico_only => Some("site-mesos-master"),
         Program::Marathon if calico_only => Some("site-marathon"),
-        Program::MesosAgent if calico_only => is_docker_agent.then_some("site-mesos-agent"),
+        Program::MesosAgent if calico_only && !is_docker_agent => None,
+        Program::MesosAgent if calico_only && !replaces_agents => Some("site-mesos-agent"),
         Program::MesosAgent => Some("agent"),
         // The agent's role includes these, and a Docker without Calico is no part of the cluster.
         Program::Docker | Program::CalicoNode | Program::CalicoLibnetwork

@@ -95,11 +95,11 @@ pub(super) fn warnings(found: &SiteHost, host: &ClusterHost, desired: &DesiredHo
     let temporary = temporary_work_dirs(found, host).map(|(program, directory)| {
         format!("{program} keeps its work directory {directory}, where the system may delete its data")
     });
-    let other_units = found.running.services.iter().filter_map(|(program, service)| {
-        let unit = service.unit.as_ref().filter(|unit| unit.as_str() != program.unit())?;
-        let is_managed = desired.units.iter().any(|own| own.name.as_str() == program.unit());
-        is_managed.then(|| format!("{program} runs in {unit}, but the tool manages only {}", program.unit()))
-    });
+    let replaced = crate::takeover::layout::obstacle(&found.running, Program::MesosAgent)
+        .filter(|_| host.has(Program::MesosAgent.role()))
+        .map(|why| {
+            format!("{why}, so empty it before `apply`: docs/existing-clusters.md#replace-the-agents")
+        });
     let password = found.value(Program::Marathon, "http_credentials").map(|_| {
         "Marathon has a password, which the tool needs for its requests: see docs/existing-clusters.md"
             .to_owned()
@@ -111,7 +111,7 @@ pub(super) fn warnings(found: &SiteHost, host: &ClusterHost, desired: &DesiredHo
     let is_new_member = host.has(Program::Etcd.role()) && !found.runs(Program::Etcd);
     let etcd = (is_new_member && !found.runs(Program::MesosMaster))
         .then(|| "gets Calico's only etcd member, since each master runs another etcd".to_owned());
-    lost.chain(etcd).chain(password).chain(user).chain(temporary).chain(other_units).collect()
+    lost.chain(etcd).chain(password).chain(user).chain(temporary).chain(replaced).collect()
 }
 
 fn not_kept(difference: &Difference) -> String {

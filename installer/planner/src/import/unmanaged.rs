@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use super::Options;
 use super::site::{Site, SiteHost};
 use crate::takeover::{layout, znode};
 use config::resolve::Cluster;
@@ -10,12 +11,12 @@ use model::diagnostic::{Explanation, few};
 
 /// # Errors
 /// A daemon that the inventory cannot leave out runs in an unknown way.
-pub(super) fn check_layout(site: &Site, calico_only: bool) -> Result<(), Explanation> {
+pub(super) fn check_layout(site: &Site, options: Options<'_>) -> Result<(), Explanation> {
     let programs = |host: &SiteHost| {
-        // Even a master or Marathon that stays the site's is read through its unit.
+        // Even a master or Marathon that stays the site's must be readable.
         let is_needed = |program: &Program| match program {
-            Program::MesosMaster | Program::Marathon => !calico_only || !host.runs(*program),
-            Program::MesosAgent => true,
+            Program::MesosMaster | Program::Marathon => !options.calico_only || !host.runs(*program),
+            Program::MesosAgent => !options.replaces_agents || !host.runs(*program),
             Program::Docker => host.runs(Program::MesosAgent),
             _ => false,
         };

@@ -98,7 +98,8 @@ impl MemoryHost {
         match Program::of_unit(restart.unit.as_str()) {
             Some(Program::Docker) => workload.restart_docker(restart.containers.as_ref().map(|it| &it.left)),
             Some(Program::MesosAgent) => {
-                workload.agent_id = workload.next_agent_id.take().or(workload.agent_id.take())
+                workload.agent_id = workload.next_agent_id.take().or(workload.agent_id.take());
+                self.lost.extend(self.tasks.extract_if(.., |task| self.ending.contains_key(task)));
             }
             _ => {}
         }

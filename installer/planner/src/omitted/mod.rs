@@ -28,9 +28,19 @@ pub struct Found<'a> {
     pub facts: &'a Facts,
 }
 
+/// The name under which a run skips the check, once it assumes [`Omissions::lines`].
+pub const CHECK: &str = "omitted";
+
+#[derive(Debug)]
+pub struct Omissions {
+    pub explanation: Explanation,
+    /// The TOML that keeps the cluster as it is.
+    pub lines: String,
+}
+
 /// # Errors
-/// A default would change the cluster. The help has the lines that keep it as it is.
-pub fn check(cluster: &Cluster, hosts: &[Found<'_>]) -> Result<(), Explanation> {
+/// A default would change the cluster.
+pub fn check(cluster: &Cluster, hosts: &[Found<'_>]) -> Result<(), Box<Omissions>> {
     let mut message =
         "the inventory omits keys whose defaults would change the running cluster, so nothing was done:"
             .to_owned();
@@ -63,7 +73,9 @@ pub fn check(cluster: &Cluster, hosts: &[Found<'_>]) -> Result<(), Explanation> 
     });
     match Vec::from_iter(keep.into_iter().chain(partial)).join("\n") {
         help if help.is_empty() => Ok(()),
-        help => Err(Explanation::new(message, help).with_page(PAGE)),
+        help => {
+            Err(Box::new(Omissions { explanation: Explanation::new(message, help).with_page(PAGE), lines }))
+        }
     }
 }
 

@@ -11,6 +11,8 @@ use facts::Facts;
 
 pub(crate) struct Interruption {
     kills_all: bool,
+    /// Whether a drain may make the agent leave the cluster, which kills all executors too.
+    may_leave: bool,
     restarts_agent: bool,
     /// The executors that the restart of another unit, such as Docker, kills.
     containers: BTreeSet<String>,
@@ -39,15 +41,15 @@ impl Interruption {
             restarts_agent && changed(agent, agent.tasks.as_ref()?, desired, facts, steps).is_some();
         // A drain for Docker's sake does nothing on an agent without containers.
         let drains = is_drained(steps) && (!containers.is_empty() || cluster.rollout.drain == Drain::Always);
-        let stays = steps.iter().any(|step| matches!(&step.action, Action::Drain(drain) if drain.in_place));
-        let kills_all = match ReturningAgent::of(plan, desired, facts) {
-            Some(returning) => !returning.keeps_id,
-            None => goes_down || loses_state || drains && !stays,
+        let (kills_all, may_leave) = match ReturningAgent::of(plan, desired, facts) {
+            Some(returning) => (!returning.keeps_id, false),
+            None => (goes_down || loses_state, drains && plan.may_leave()),
         };
         // A drain stops the agent briefly if it must spread an application.
         let restarts_agent = restarts_agent || goes_down || drains;
         (kills_all || restarts_agent || !containers.is_empty()).then_some(Self {
             kills_all,
+            may_leave,
             restarts_agent,
             containers,
         })
@@ -60,17 +62,22 @@ impl Interruption {
         desired: &DesiredHost,
         facts: &Facts,
     ) -> bool {
-        // Whether an agent leaves is decided only when its drain is due.
-        let may_leave =
-            plan.steps.iter().any(|step| matches!(&step.action, Action::Drain(drain) if !drain.in_place));
-        may_leave
+        plan.may_leave()
             || changes_agent(plan, desired)
             || Self::of(plan, cluster, desired, facts).is_some_and(|it| it.kills_all)
     }
 
     pub(crate) fn kills(&self, executor: &str, is_checkpointed: bool) -> bool {
-        // The host's lists omit all other characters.
-        let listed = executor.replace(|c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c), "");
-        self.kills_all || self.restarts_agent && !is_checkpointed || self.containers.contains(&listed)
+        self.may_leave || self.restarts_agent && !is_checkpointed || self.surely_kills(executor)
+    }
+
+    /// Whether a checkpointed executor dies even if its agent stays in the cluster.
+    pub(crate) fn surely_kills(&self, executor: &str) -> bool {
+        self.kills_all || self.containers.contains(&Self::as_listed(executor))
+    }
+
+    /// An ID as the host's lists have it.
+    pub(crate) fn as_listed(id: &str) -> String {
+        id.replace(|c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c), "")
     }
 }

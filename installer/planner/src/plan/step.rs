@@ -69,6 +69,11 @@ impl HostPlan {
         self.steps.iter().any(|step| matches!(step.action, Action::Drain(_)))
     }
 
+    /// Whether the host's agent may leave the cluster, which is decided only when its drain is due.
+    pub(crate) fn may_leave(&self) -> bool {
+        self.steps.iter().any(|step| matches!(&step.action, Action::Drain(drain) if !drain.in_place))
+    }
+
     /// The number of steps that change the host.
     pub fn changes(&self) -> usize {
         self.steps.iter().filter(|step| step.action.changes_host()).count()

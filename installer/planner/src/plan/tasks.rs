@@ -20,13 +20,15 @@ use services::components;
 /// names are added to the reason that is shown for the step that kills them.
 #[must_use]
 pub fn with_drain(plan: HostPlan, cluster: &Cluster, desired: &DesiredHost, facts: &Facts) -> HostPlan {
-    let HostPlan { host: name, mut steps, unhealthy } = plan;
+    let HostPlan { host: name, mut steps, mut unhealthy } = plan;
     let is_stopped = |unit: &&ManagedUnit| steps.iter().any(|step| stops(step, &unit.name));
     let stopped: Vec<&ManagedUnit> = desired.left.iter().filter(is_stopped).collect();
     for unit in desired.units.iter().chain(stopped) {
         let Some(tasks) = &unit.tasks else { continue };
         if facts.is_running(&unit.name) {
             of_unit(&ServiceOnHost { cluster, desired, unit }, tasks, facts, &mut steps);
+            // An agent with tasks is in service, even if its health check already expects another port or certificate.
+            unhealthy.retain(|name| *name != unit.name || !has_any(facts, &tasks.listed_by));
         } else {
             of_stopped_unit(unit, tasks, desired, facts, &mut steps);
         }
@@ -43,7 +45,7 @@ pub fn with_reset_drain(plan: HostPlan, cluster: &Cluster, desired: &DesiredHost
 
 fn reset_drain(steps: &[Step], cluster: &Cluster, desired: &DesiredHost, facts: &Facts) -> Option<Step> {
     let is_reset = steps.iter().any(|step| matches!(step.action, Action::Forget(_)));
-    if !is_reset || cluster.rollout.drain == inventory::Drain::Never {
+    if !is_reset || !can_drain(cluster, Departure::Never) {
         return None;
     }
     let unit = desired.units.iter().find(|unit| is_site_role(&unit.role) && facts.is_running(&unit.name))?;
@@ -151,7 +153,7 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
     };
     let switches_tls = !is_stopped && switches_tls(desired, facts);
     let procedure = components::of_role(&unit.role)
-        .filter(|_| cluster.rollout.drain != inventory::Drain::Never)
+        .filter(|_| can_drain(cluster, departure))
         .and_then(|component| component.move_tasks(place, Disruption { lists, departure, switches_tls }));
     let Some(procedure) = procedure else {
         for Ended { by, listed_by, .. } in &ended {
@@ -185,6 +187,16 @@ fn of_unit(place: &ServiceOnHost<'_>, tasks: &Tasks, facts: &Facts, steps: &mut 
     }
 }
 
+/// A drain in which the agent stays consists of requests to Marathon.
+fn can_drain(cluster: &Cluster, departure: Departure) -> bool {
+    cluster.rollout.drain != inventory::Drain::Never
+        && (departure != Departure::Never || cluster.running("marathon").next().is_some())
+}
+
+fn has_any(facts: &Facts, list: &FactName) -> bool {
+    facts.values.get(list).is_some_and(|list| list.split_whitespace().count() > 1)
+}
+
 /// Whether the run turns TLS on or off for a host that the tool has installed.
 fn switches_tls(desired: &DesiredHost, facts: &Facts) -> bool {
     let has_tls = desired.files.keys().any(is_authority);
@@ -208,8 +220,7 @@ fn of_stopped_unit(
     facts: &Facts,
     steps: &mut [Step],
 ) {
-    let has_tasks =
-        facts.values.get(&tasks.listed_by).is_some_and(|list| list.split_whitespace().count() > 1);
+    let has_tasks = has_any(facts, &tasks.listed_by);
     let starts = |step: &&mut Step| matches!(&step.action, Action::Start(start) if start.unit == unit.name);
     if has_tasks
         && changed(unit, tasks, desired, facts, steps).is_some()
@@ -220,7 +231,7 @@ fn of_stopped_unit(
     for (other, listed_by) in desired.units.iter().filter_map(|it| Some((&it.name, it.ends_tasks.as_ref()?)))
     {
         if let Some(step) = steps.iter_mut().find(|step| restarts(step, other))
-            && facts.values.get(listed_by).is_some_and(|list| list.split_whitespace().count() > 1)
+            && has_any(facts, listed_by)
         {
             list_killed_tasks(step, facts, listed_by);
         }

@@ -37,6 +37,17 @@ pub struct Node {
     /// An additional condition to wait for if, at execution time, the service that this node restarts turns out to be
     /// the leader of its ensemble.
     pub if_leader: Option<Box<IfLeader>>,
+    /// Set if the node restarts an agent. The first node with each change runs alone in its window.
+    pub change: Option<Change>,
+}
+
+/// What a restart tries out on an agent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Change {
+    /// It is equal for agents whose plans change the same files, packages and units.
+    pub kind: usize,
+    /// Whether the agent has tasks that are to survive. Only then can it show that they do.
+    pub keeps_tasks: bool,
 }
 
 /// Makes the leader of an ensemble restart last, so that there is only one election. Each member is queried for its
@@ -98,7 +109,8 @@ impl Graph {
     /// Adds a node after the host's last one. A host's nodes must be added consecutively.
     pub(super) fn push(&mut self, host: usize, steps: Vec<usize>) -> NodeId {
         let after = self.nodes.len().checked_sub(1).filter(|id| self.nodes[*id].host == host);
-        self.nodes.push(Node { host, steps, after, gates: Vec::new(), window: None, if_leader: None });
+        let (gates, window, if_leader, change) = Default::default();
+        self.nodes.push(Node { host, steps, after, gates, window, if_leader, change });
         self.nodes.len() - 1
     }
 

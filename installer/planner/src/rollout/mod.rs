@@ -4,6 +4,7 @@
 //! (conditions to wait for) or windows (concurrency limits) to the nodes. The order within an ensemble comes from
 //! [`crate::ensemble`] as stages.
 
+mod changes;
 mod clients;
 mod graph;
 mod nodes;
@@ -14,7 +15,7 @@ mod rules;
 mod stages;
 mod teardown;
 
-pub use graph::{Gate, GateId, Graph, IfLeader, Node, NodeId, Opens, Window};
+pub use graph::{Change, Gate, GateId, Graph, IfLeader, Node, NodeId, Opens, Window};
 pub use nodes::PlannedHost;
 pub use phases::in_phases;
 pub use reboots::reboots;

@@ -138,13 +138,17 @@ impl Work<'_> {
     }
 
     /// The concurrency limit for agents, which restart several units together. Agents that are already out of service
-    /// count against the limit.
+    /// count against the limit. An agent whose other units are down is in service.
     fn agents_window(&self, role: &RoleName, rollout: Rollout) -> Window {
         let together = &self.order.together;
         let is_unavailable = |host: &&usize| {
-            let mut units =
-                self.hosts[**host].desired.units.iter().filter(|unit| together.contains(&unit.role));
-            self.hosts[**host].plan.is_none_or(|plan| units.any(|unit| plan.unhealthy.contains(&unit.name)))
+            let PlannedHost { desired, plan } = self.hosts[**host];
+            let agent = desired.unit_with_tasks();
+            let mut units = desired.units.iter().filter(|unit| match agent {
+                Some(agent) => agent.name == unit.name,
+                None => together.contains(&unit.role),
+            });
+            plan.is_none_or(|plan| units.any(|unit| plan.unhealthy.contains(&unit.name)))
         };
         let agents = with_role(self.hosts, |role| together.contains(role));
         let back = self.by_host(together.iter().flat_map(|role| self.of_role(role, SETTLING)).collect());

@@ -12,7 +12,7 @@ use model::UnitName;
 /// Orders the plans across hosts: a unit is stopped after all units that need it, on any host. Failures
 /// do not block other removals.
 ///
-/// A host that restarts the site's Docker is different, because its applications are to keep running. Such hosts are
+/// A host that restarts the site's Docker or agent is different, because its applications are to keep running. Such hosts are
 /// reset one at a time, until one fails, and before the ensembles stop.
 pub fn teardown(hosts: &[PlannedHost<'_>]) -> Graph {
     let units = units_of(hosts.iter().map(|host| host.desired));
@@ -68,6 +68,7 @@ pub fn teardown(hosts: &[PlannedHost<'_>]) -> Graph {
 fn restarts_tasks(desired: &DesiredHost, plan: &HostPlan) -> bool {
     let mut killing = desired.units.iter().filter(|unit| unit.ends_tasks.is_some());
     killing.any(|unit| plan.restarts().any(|name| *name == unit.name))
+        || desired.unit_with_tasks().is_some_and(|agent| plan.starts().any(|name| *name == agent.name))
 }
 
 fn one_at_a_time(graph: &mut Graph, nodes: &[NodeId]) {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::directives::Directives;
-use super::planned::flag_directory;
+use super::planned::{flag_directory, planned};
 use super::{Difference, differences};
 use config::desired::{DesiredHost, ManagedUnit};
 use facts::Facts;
@@ -133,14 +133,14 @@ impl<'a> Site<'a> {
         drop_ins.map(|(_, text)| Directives::parse(text)).filter(|file| !file.has("ExecStart"))
     }
 
-    /// The names of the variables that a drop-in sets, directly or through a file that the run leaves alone.
-    fn variables(&self, drop_in: &Directives) -> Vec<String> {
+    /// The variables that a drop-in sets, directly or through a file that the run leaves alone.
+    fn variables(&self, drop_in: &Directives) -> Settings {
         let is_loaded = |path: &HostPath| drop_in.environment_files().any(|loaded| loaded == path.as_str());
         let files =
             self.files().filter(|(path, _)| is_loaded(path) && !self.desired.files.contains_key(*path));
-        let loaded =
-            files.flat_map(|(_, text)| assignments(String::from_utf8_lossy(text).lines()).into_keys());
-        drop_in.variables().chain(loaded).collect()
+        let loaded = files.flat_map(|(_, text)| assignments(String::from_utf8_lossy(text).lines()));
+        let unquoted = loaded.map(|(name, value)| (name, value.trim_matches(['"', '\'']).to_owned()));
+        drop_in.variables().chain(unquoted).collect()
     }
 
     /// The units and drop-ins that have their own command line.
@@ -161,7 +161,7 @@ impl<'a> Site<'a> {
         let (competing, additive): (Vec<_>, Vec<_>) = files
             .map(|(path, text)| (path, Directives::parse(text)))
             .partition(|(_, file)| file.has("ExecStart"));
-        let added = self.settings_of(additive.iter().flat_map(|(_, file)| self.variables(file)));
+        let added = self.settings_of(additive.iter().flat_map(|(_, file)| self.variables(file).into_keys()));
         let competitor = |(path, file): (&'a HostPath, Directives)| {
             let has_environment = !stays(path) && (file.has("Environment") || file.has("EnvironmentFile"));
             let is_of_file = |setting: &str| has_environment || writes_unit || !setting.starts_with('$');
@@ -202,11 +202,26 @@ pub(crate) fn added_settings(desired: &DesiredHost, facts: &Facts) -> BTreeSet<(
     for (program, unit) in taken_over(desired, facts) {
         let site = Site { desired, facts, program, unit, lost: Vec::new() };
         for file in site.lasting_drop_ins() {
-            let settings = site.settings_of(site.variables(&file).into_iter());
+            let settings = site.settings_of(site.variables(&file).into_keys());
             added.extend(settings.into_iter().map(|setting| (program, setting)));
         }
     }
     added
+}
+
+/// The settings that such drop-ins would change at the next start, since they were edited after the last one.
+pub(crate) fn unapplied_variables(desired: &DesiredHost, facts: &Facts, program: Program) -> Vec<String> {
+    // The other programs take no setting from their unit's environment.
+    let reads = !matches!(program, Program::ZooKeeper | Program::CalicoNode | Program::CalicoLibnetwork);
+    let found = taken_over(desired, facts).find(|(own, _)| reads && *own == program);
+    let Some(((_, unit), service)) = found.zip(facts.running.services.get(&program)) else {
+        return Vec::new();
+    };
+    let site = Site { desired, facts, program, unit, lost: Vec::new() };
+    let variables = Settings::from_iter(site.lasting_drop_ins().flat_map(|file| site.variables(&file)));
+    let (mut next, overridden) = (settings(program, &[], &variables), planned(program, desired));
+    next.retain(|name, value| !overridden.contains_key(name) && service.settings.get(name) != Some(value));
+    next.into_keys().collect()
 }
 
 /// The user that Marathon runs as, if the release's unit will run it as root instead.

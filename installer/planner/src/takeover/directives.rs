@@ -28,10 +28,12 @@ impl Directives {
         self.0.iter().filter(move |(own, _)| own == name).map(|(_, value)| value.as_str())
     }
 
-    /// The names of the variables in `Environment=`.
-    pub(super) fn variables(&self) -> impl Iterator<Item = String> {
+    /// The names and values in `Environment=`.
+    pub(super) fn variables(&self) -> impl Iterator<Item = (String, String)> {
         let words = self.values("Environment").filter_map(shlex::split).flatten();
-        words.filter_map(|word| Some(word.split_once('=')?.0.to_owned()))
+        words.filter_map(|word| {
+            word.split_once('=').map(|(name, value)| (name.to_owned(), value.replace("%%", "%")))
+        })
     }
 
     pub(super) fn environment_files(&self) -> impl Iterator<Item = &str> {
@@ -71,7 +73,8 @@ mod tests {
             |text| {
                 let file = Directives::parse(text);
                 assert!(
-                    file.missing_from(&file).is_empty() && file.variables().all(|name| !name.contains('='))
+                    file.missing_from(&file).is_empty()
+                        && file.variables().all(|(name, _)| !name.contains('='))
                 );
             },
         );
@@ -82,7 +85,7 @@ mod tests {
         let text = "[Service]\n#ExecStart=/bin/a\nExecStop = /bin/b \\\n -p=hunter2\nEnvironment=\"A=b C=d\" E=f\nNice=5\nAfter=a\nRestart=always";
         let file = Directives::parse(text.as_bytes());
         assert!(!file.has("ExecStart"));
-        assert_eq!(Vec::from_iter(file.variables()), ["A", "E"]);
+        assert_eq!(Vec::from_iter(file.variables().map(|(name, _)| name)), ["A", "E"]);
         assert_eq!(file.missing_from(&Directives::parse(b"After=a b")), ["ExecStop=/bin/b …", "Nice=5"]);
     }
 }

@@ -9,19 +9,24 @@ use facts::running::{Program, Running};
 use model::HostName;
 use model::diagnostic::{Explanation, few};
 
-const HELP: &str = "Leave these daemons running: stopping them loses tasks. You can keep ZooKeeper and etcd as \
-     `[external.zookeeper]` and `[external.etcd]`. You can add only Calico with `init --import --calico-only`, if the \
-     agents run as mesos-slave.service. Or install a new cluster, and move the applications there.";
+const HELP: &str = "Do not stop these daemons or change how they start: that loses tasks. Keep ZooKeeper and etcd as \
+     `[external.*]`. Leave masters and Marathon as they are with `init --import --calico-only`. For agents, add \
+     `--replace-agents`, and then replace one at a time: scale applications with volumes there to 0, run `pkill -USR1 \
+     mesos-slave` so that its tasks move, remove the daemon from whatever starts it, and run `apply` with `--limit` for \
+     that agent and the hosts that are no agents.";
 
 /// Why the tool cannot take over a program on a host; `None` if it can, or if the program does not run there.
 pub(crate) fn obstacle(running: &Running, program: Program) -> Option<String> {
+    if let Some(how) = running.strays.get(&program) {
+        return Some(format!("{program} runs {how} instead of as {}", program.unit()));
+    }
     let Some(service) = running.services.get(&program) else {
         return Some(format!("{program} runs in the container `{}`", running.containers.get(&program)?.name));
     };
-    // Calico's programs are always containers.
-    let unit = service.unit.as_ref()?;
-    if unit.as_str() != program.unit() {
-        Some(format!("{program} runs in {unit} instead of {}", program.unit()))
+    if matches!(program, Program::CalicoNode | Program::CalicoLibnetwork) {
+        None
+    } else if service.unit.as_ref().is_none_or(|unit| unit.as_str() != program.unit()) {
+        Some(format!("{program} does not run as {}", program.unit()))
     } else if !service.is_packaged {
         Some(format!("{program} does not run from a known package, as that package's user"))
     } else if program == Program::Etcd && running.calico.is_none() && running.unread_etcd.is_empty() {

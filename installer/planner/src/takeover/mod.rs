@@ -12,6 +12,7 @@ mod values;
 pub use competing::site_files;
 pub(crate) use competing::{
     Competitor, added_settings, compares_marathon, competitors, flag_file, former_marathon_user,
+    unapplied_variables,
 };
 pub use difference::{Difference, differences, keeps};
 pub(crate) use lines::{Line, pool_lines, quoted};

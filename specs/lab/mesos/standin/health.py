@@ -28,7 +28,7 @@ def passes(task: Any, check: dict[str, Any], docker: list[str]) -> bool:
 
 
 def watch(tasks: Callable[[], list[Any]], docker: list[str], report: Callable[[Any, bool], None]) -> None:
-    """Reports the health of the running tasks. Before the first success, failures are within the grace period. Never returns."""
+    """Reports the health of the running tasks. Before the first success, failures in the grace period do not count. Never returns."""
     while True:
         time.sleep(1)
         for task in tasks():
@@ -36,7 +36,11 @@ def watch(tasks: Callable[[], list[Any]], docker: list[str], report: Callable[[A
             if not check or not task.pid or time.monotonic() < task.next_check:
                 continue
             healthy = passes(task, check, docker)
-            if healthy or task.healthy is not None:
+            is_in_grace = time.time() < task.record["statuses"][-1]["timestamp"] + check.get("gracePeriodSeconds", 300)
+            if healthy or task.healthy is not None or not is_in_grace:
+                task.failures = 0 if healthy else task.failures + 1
+                if check["protocol"] == "COMMAND" and 0 < check.get("maxConsecutiveFailures", 3) <= task.failures:
+                    task.killing = task.is_unhealthy = True
                 task.next_check = time.monotonic() + check.get("intervalSeconds", 60)
                 with contextlib.suppress(FileNotFoundError):  # The task has exited meanwhile.
                     report(task, healthy)

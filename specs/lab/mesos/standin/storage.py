@@ -11,6 +11,7 @@ from typing import Any, Optional
 
 # A field number that `SlaveInfo` does not use. It carries the stub's own view of the agent, as JSON.
 OWN_FIELD = 15
+STATES = {"TASK_RUNNING": 1, "TASK_FINISHED": 2, "TASK_FAILED": 3, "TASK_KILLED": 4}
 
 
 def field(number: int, content: bytes) -> bytes:
@@ -19,6 +20,14 @@ def field(number: int, content: bytes) -> bytes:
     while length > 0x7F:
         length, prefix = length >> 7, prefix + bytes([length & 0x7F | 0x80])
     return bytes([number << 3 | 2]) + prefix + bytes([length]) + content
+
+
+def append_update(path: str, status: dict[str, Any]) -> None:
+    """Appends a `StatusUpdateRecord` in the real agent's format."""
+    message = bytes([0x10, STATES[status["state"]]]) + field(4, status["message"].encode()) + b"\x31" + struct.pack("<d", status["timestamp"])
+    record = field(2, field(4, message + (bytes([0x40, status["healthy"]]) if "healthy" in status else b"")))
+    with open(path, "ab") as file:
+        file.write(struct.pack("<I", len(record)) + record)
 
 
 def write_slave_info(path: pathlib.Path, info: dict[str, Any]) -> None:

@@ -20,7 +20,7 @@ import threading
 import time
 import uuid
 
-from standin import health, logger
+from standin import health, logger, storage
 from standin.network import Failure, Network
 
 DOCKERS_SANDBOX = "/mnt/mesos/sandbox"
@@ -118,7 +118,7 @@ class Task:
     def __init__(self, folder, record):
         self.folder, self.record, self.app = folder, record, record["app"]
         self.id, self.unit = record["id"], f"mesos-{record['container']}.service"
-        self.launching, self.killing, self.pid = False, False, None
+        self.launching, self.killing, self.pid, self.failures, self.is_unhealthy = False, False, None, 0, False
         self.next_check, self.stopping, self.health_file = 0.0, None, f"{folder}/health.json"
         self.healthy, self.reports_address = read_json(self.health_file) if os.path.exists(self.health_file) else (None, True)
         address = self.app["ipAddress"] or {}
@@ -134,7 +134,9 @@ class Task:
         """Stores the state of the task."""
         if state:
             status = {"state": state, "timestamp": time.time(), "message": message}
-            self.record["statuses"] = [self.record["statuses"][0], status]
+            status |= {"healthy": False} if state == "TASK_KILLED" and self.is_unhealthy else {}
+            self.record["statuses"].append(status)
+            storage.append_update(f"{self.folder}/tasks/{self.id}/task.updates", status)
         self.record |= noted
         write_json(f"{self.folder}/checkpoint.json", self.record)
 
@@ -164,11 +166,8 @@ class Tasks(dict):
 
     def recover(self, agent):
         """Adopts the running tasks of this agent, and terminates those of former agents on this host."""
-        for folder in glob.glob(f"{self.flags['work_dir']}/meta/slaves/*/frameworks/*/executors/*/runs/*"):
+        for folder in map(os.path.dirname, glob.glob(f"{self.flags['work_dir']}/meta/slaves/*/frameworks/*/executors/*/runs/*/checkpoint.json")):
             try:
-                # Released stand-ins write task.json in two shapes, and one of them aborts on the other's after a rollback.
-                if os.path.exists(f"{folder}/task.json"):
-                    os.replace(f"{folder}/task.json", f"{folder}/checkpoint.json")
                 task = Task(folder, read_json(f"{folder}/checkpoint.json"))
             except (OSError, ValueError, KeyError) as damage:
                 logging.warning("What was noted of a task in %s is damaged: %r", folder, damage)
@@ -342,7 +341,8 @@ class Tasks(dict):
         record, sandbox = task.record, task.record["sandbox"]
         line = ["systemd-run", f"--unit={task.unit}", "--remain-after-exit", *shutdown_timeout()]
         line += [f"--property=Wants={SLICE}", f"--property=After={SLICE}"] if IS_HYBRID else [f"--slice={SLICE}"]
-        line += [f"--description={task.id}", f"--setenv=MESOS_DIRECTORY={sandbox}", f"--setenv=MESOS_EXECUTOR_ID={task.id}"]
+        line += ["--property=CPUAccounting=yes", "--property=MemoryAccounting=yes", f"--description={task.id}"]
+        line += [f"--setenv=MESOS_DIRECTORY={sandbox}", f"--setenv=MESOS_EXECUTOR_ID={task.id}"]
         # Docker's client looks for its logins in HOME.
         line += [f"--setenv=HOME={sandbox}" if record["docker"] else f"--setenv=MESOS_TASK_ID={task.id}"]
         line += ["unshare", "--net"] if record["own_network"] else []
@@ -374,7 +374,7 @@ class Tasks(dict):
                 task.stopping = task.stopping or subprocess.Popen(self.stop_line(task), stdout=subprocess.DEVNULL)
                 if task.stopping.poll() is None:
                     return
-            task.note("TASK_KILLED", "It was told to end")
+            task.note("TASK_KILLED", "Command terminated with signal Terminated")
         elif not os.path.exists(f"{task.folder}/go"):
             task.note("TASK_FAILED", "The agent ended while it was launched")
         elif unit["SubState"] == "running":
@@ -425,7 +425,9 @@ class Tasks(dict):
                 logging.warning("Clearing up after %s: %s", task.id, failure)
                 if self.get(task.id) is task:
                     return run("touch", f"{task.folder}/executor.sentinel")
-        shutil.rmtree(task.folder, ignore_errors=True)
+        # The status updates stay, as in the real agent.
+        run("touch", f"{task.folder}/executor.sentinel")
+        run("rm", "-f", f"{task.folder}/checkpoint.json", f"{task.folder}/executor")
 
     def report(self):
         """Returns the report for the master: current and terminated tasks, and the resources in use."""

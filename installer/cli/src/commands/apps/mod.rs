@@ -21,6 +21,7 @@ use crate::support::change::confirm;
 use crate::support::examples;
 use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
+use crate::support::omitted::assuming;
 use apps::commands::CopyOptions;
 use apps::{Catalogue, Rendered, Samples, parse_id};
 use build::Release;
@@ -299,6 +300,14 @@ struct RemoveArgs {
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     match &args.verb {
+        // These read their input only once, or render with the defaults.
+        Verb::Render(_) | Verb::Launch(_) | Verb::Load(_) => dispatch(common, &args.verb),
+        verb => assuming(common, || dispatch(common, verb)),
+    }
+}
+
+fn dispatch(common: &Common, verb: &Verb) -> Result<Exit, Failure> {
+    match verb {
         Verb::Render(args) => render::run(common, args),
         Verb::Launch(args) => launch::launch(common, args),
         Verb::List(args) => list::run(common, args),

@@ -23,6 +23,9 @@ pub(super) struct ImportArgs {
     /// Only add etcd and Calico for Docker tasks, and leave Mesos, Marathon and ZooKeeper to the site.
     #[arg(long, requires = "import", help_heading = HEADING)]
     calico_only: bool,
+    /// Give agents the tool's own Mesos, even with `--calico-only`, and even if they run in an unknown way.
+    #[arg(long, requires = "import", help_heading = HEADING)]
+    replace_agents: bool,
     /// Add the SSH host keys of unknown hosts to `known_hosts`. A host whose key has changed is always rejected.
     #[arg(long, requires = "import", help_heading = HEADING)]
     accept_new_host_keys: bool,
@@ -73,7 +76,13 @@ pub(super) fn run(
     if let ([], [cause, ..]) = (&*site.hosts, &*site.unread) {
         return Err(Failure::new(Exit::HostFailed, cause.clone()));
     }
-    let options = Options { calico_only, schema, user: master.user.as_deref(), port: master.port };
+    let options = Options {
+        calico_only,
+        replaces_agents: args.replace_agents,
+        schema,
+        user: master.user.as_deref(),
+        port: master.port,
+    };
     let imported = import(&site, &options, &data).map_err(|why| Failure::new(Exit::Refused, why))?;
     show_verbatim(&imported.text);
     for warning in &imported.warnings {

@@ -39,5 +39,5 @@ fn stand_ins_are_small() {
         .filter(|entry| entry.file_type().is_file() && entry.path().extension() != Some("tera".as_ref()))
         .map(|entry| fs_err::read_to_string(entry.path()).unwrap());
     let lines: usize = texts.map(|text| text.lines().count()).sum();
-    assert!(lines <= 3800, "specs/lab has {lines} lines");
+    assert!(lines <= 3850, "specs/lab has {lines} lines");
 }

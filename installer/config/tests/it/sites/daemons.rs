@@ -99,10 +99,7 @@ fn what_daemons_refuse_is_found_offline() {
         ),
         ("mesos_dns_resolvers = [\"203.0.113.2\"]", "203.0.113.2 is `m2`"),
         ("mesos_agent_isolation = [\"cgroups/cpu\", \"cgroups/perf_event\"]", "perf_events = \"cycles\""),
-        (
-            "mesos_agent_isolation = [\"namespaces/pid\"]\nmesos_agent_flags.launcher_dir = \"/opt/mesos\"",
-            "doubles the host's mounts",
-        ),
+        ("mesos_agent_flags.docker_mesos_image = \"mesos\"", "doubles the host's mounts"),
         ("mesos_agent_isolation = [\"cgroups/cpuset\"]", "does not recognize `cgroups/cpuset`"),
         ("mesos_agent_flags = { docker_registry = \"a.example.org:5000\" }", "use a URL"),
         ("docker_config = { log-drivr = \"journald\" }", "did you mean `log-driver`?"),

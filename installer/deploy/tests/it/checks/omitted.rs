@@ -41,7 +41,7 @@ impl Bench {
         let hosts = self.desired.iter().zip(&self.cluster.hosts);
         let hosts =
             hosts.map(|(desired, host)| Found { host, desired, facts: &self.facts[host.name.as_str()] });
-        omitted::check(&self.cluster, &Vec::from_iter(hosts)).err().map(|error| error.to_string())
+        omitted::check(&self.cluster, &Vec::from_iter(hosts)).err().map(|error| error.explanation.to_string())
     }
 
     /// The lines that the refusal prints.

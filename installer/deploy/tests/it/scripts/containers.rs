@@ -116,3 +116,17 @@ fn a_unit_replaces_its_container_under_any_name() {
         assert!(place.path("containers").join(successor).exists());
     }
 }
+
+#[test]
+fn one_successor_does_not_stand_for_two_containers_of_its_image() {
+    for successor in ["web_1", "web_3"] {
+        let place = host(&[("web_1", "true @1 rm"), ("web_2", "true @1 rm")]);
+        place.write("successor", successor);
+        place.program("sleep", "kill $PPID");
+        let unit = |name: &str| (name.to_owned(), format!("{name}.service").parse().unwrap());
+        let units = [unit("web_1"), unit("web_2")].into();
+        let noting = Noting { is_known: true, units, ..Noting::default() };
+        let restart = Restart { containers: Some(noting), ..Restart::new("docker.service".parse().unwrap()) };
+        assert!(execute(&place, restart.remote("now")).and_then(|()| ensure(&place)).is_err());
+    }
+}

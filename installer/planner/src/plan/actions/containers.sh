@@ -48,20 +48,20 @@ note_containers() {
 }
 
 # find_container ID NAME [IMAGE]: prints the ID of that container in $all, or of its successor: a unit creates a new one, whose name
-# Docker may choose.
+# Docker may choose. A task is no successor, nor is a container in $claimed, or one with the name of another line.
 find_container() {
-    awk -v id="$1" -v name=",$2," -v image="${3-}" '
-        NR == FNR { noted[$1]; next }
+    awk -v id="$1" -v name=",$2," -v image="${3-}" -v claimed="$claimed" '
+        NR == FNR { noted[$1]; names[$3]; next }
         $1 == id { same = $1 }
         index("," $2 ",", name) { named = $1 }
-        $3 == image && !($1 in noted) && !alike { alike = $1 }
+        $3 == image && !($1 in noted) && !($2 in names) && $2 !~ /^mesos-/ && !index(claimed, " " $1 " ") && !alike { alike = $1 }
         END { print named ? named : alike ? alike : same }' "$note" - <<<"$all"
 }
 
 # start_containers: starts each noted container that has not run since, so no command runs twice. Sets $errors for those that are
 # not running steadily, $reported to their lines for the note, and $may_change if waiting can help.
 start_containers() {
-    local all id started name image unit now state running restarting since until status problem kept=''
+    local all id started name image unit now state running restarting since until status problem kept='' claimed=' '
     errors='' reported='' may_change=''
     [ -e "$note" ] || return 0
     errors=$'Docker does not respond\n' reported=$(<"$note")$'\n' may_change=yes
@@ -70,6 +70,7 @@ start_containers() {
     errors='' reported='' may_change=''
     while read -r id started name image unit; do
         now=$(find_container "$id" "$name" "${unit:+$image}") problem='' state=''
+        claimed+="$now "
         if [ -n "$now" ] && ! state=$(ask_daemon 60 inspect --type container --format \
             '{{.State.Running}} {{.State.Restarting}} {{.State.StartedAt}} {{.State.FinishedAt}} {{.State.ExitCode}}' "$now" 2>&1); then
             problem="cannot be inspected: ${state%%$'\n'*}" state="- - $started" may_change=yes
@@ -78,7 +79,7 @@ start_containers() {
         [[ -n $image || $now:$since == "$id:$started" ]] || continue
         if [ -n "$problem" ]; then
             :
-        elif [ "$running:$restarting" = true:false ]; then
+        elif [ "$running:$restarting" = true:false ] && { [ -z "$unit" ] || systemctl is-active -q -- "$unit" </dev/null; }; then
             [ $(($(date +%s) - $(date -d "$since" +%s))) -ge $steady ] || problem='has only just started' may_change=yes
         elif [ -n "$unit" ]; then
             problem="is not running: see \`systemctl status $unit\`" may_change=yes

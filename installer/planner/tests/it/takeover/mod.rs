@@ -59,7 +59,7 @@ fn site(edits: Edits<'_>) -> Site {
 }
 
 fn imported(site: &Site, calico_only: bool) -> Imported {
-    let options = Options { calico_only, schema: "schema.json", user: Some("root"), port: None };
+    let options = Options { calico_only, schema: "schema.json", user: Some("root"), ..Options::default() };
     let imported = planner::import::import(site, &options, &Data::built_in()).unwrap();
     let (_, diagnostics) = testkit::fixtures::resolve(&imported.text, &Data::built_in());
     assert!(diagnostics.is_empty(), "{diagnostics}\n{}", imported.text);
