@@ -38,15 +38,33 @@ def marathon(timer: Timer, *requests: str) -> Plain:
     return Plain("`ssh curl`, until the deployment ends", "on master-1 'bash -e' <requests")
 
 
+def on_call(timer: Timer, app: dict[str, object]) -> None:
+    one = Plain("`ssh true` to one host", "on agent-1 true")
+    timer.time("`apps list` of one application", "ours apps list $i /ours/0", SSH, rounds=3)
+    timer.time("`apps top`", "ours apps top $i", SSH, rounds=3)
+    timer.time("`status --prometheus`", "ours status $i --prometheus cluster.prom", SSH, rounds=3)
+    timer.time("`policy --blocked`", "ours policy $i --blocked", SSH)
+    timer.time("`report --inventory`", "ours report --inventory $i", one, rounds=3)
+    timer.time("`apps exec`", "ours apps exec $i /ours/0 -- true", one, rounds=3)
+    timer.time("`apps run`", "ours apps run $i /ours/0 -- true", one)
+    data = f"head -c {timer.size.megabytes}MB /dev/zero"
+    timer.time_copy("`apps exec`, streaming", f"ours apps exec $i /ours/0 -- {data} | wc -c", Plain("`ssh cat`", f"on agent-1 '{data}' | wc -c"))
+    timer.time("`apps scale`", "ours apps scale $i /ours/0 6", marathon(timer, """PUT apps/plain/0 -d '{"instances": 6}'"""))
+    (timer.work / "changed.json").write_text(json.dumps(app | {"id": "/ours/0", "mem": 33}))
+    timer.run("ours apps launch $i --file changed.json")
+    timer.time("`apps rollback`", "ours apps rollback $i /ours/0", marathon(timer, """PUT apps/plain/0 -d '{"mem": 33}'"""))
+
+
 def applications(timer: Timer) -> None:
     """Ends without any application, after timing the commands that only look at the cluster."""
-    app, numbers = {"cmd": "echo started; exec sleep 86400", "cpus": 0.01, "mem": 32, "instances": 2}, range(timer.size.apps)
+    app, numbers = {"cmd": "echo started; exec sleep 86400", "cpus": 0.01, "mem": 32, "instances": 5}, range(timer.size.apps)
     (timer.work / "apps.json").write_text(json.dumps([app | {"id": f"/ours/{number}"} for number in numbers]))
     launches = (f"PUT apps/plain/{number} -d '{json.dumps(app)}'" for number in numbers)
     timer.time("`apps launch`", "ours apps launch $i --file apps.json", marathon(timer, *launches))
     timer.time("`apps list`", "ours apps list $i", marathon(timer, "GET apps?embed=apps.tasks")._replace(name="`ssh curl`"), rounds=3)
     tail = Plain("`ssh tail`", "each 'tail /var/lib/mesos/slaves/*/*/*/*/ours_0.*/runs/latest/std* || :'")
     timer.time("`apps logs`", "ours apps logs $i /ours/0", tail, rounds=3)
+    on_call(timer, app)
     timer.time("`apps restart`", "ours apps restart $i /ours/0", marathon(timer, "POST apps/plain/0/restart"))
     inspect(timer)
     timer.time("`apps remove`", "ours apps remove $i /ours", marathon(timer, *(f"DELETE apps/plain/{number}" for number in numbers)))

@@ -251,6 +251,9 @@ pub struct AppState {
     /// The number of running tasks that have not passed their health checks.
     #[serde(skip)]
     unready: usize,
+    /// The number of running tasks that have an earlier definition.
+    #[serde(skip)]
+    outdated: u64,
     /// The number of tasks on unreachable agents, which count neither as running nor as staged.
     #[serde(skip)]
     unreachable: u64,
@@ -300,6 +303,8 @@ impl From<&App> for AppState {
             has_failed: app.own_failure().is_some(),
             is_failure_current: app.current_failure().is_some(),
             unready: app.unready(),
+            outdated: app.outdated_tasks().filter(|task| task.is_running() && !task.is_unreachable).count()
+                as u64,
         }
     }
 }
@@ -359,9 +364,11 @@ impl AppState {
     }
 
     pub(crate) fn counts(&self) -> String {
-        let Self { instances, running, staged, unreachable, .. } = self;
+        let Self { instances, staged, unreachable, outdated, .. } = self;
+        let running = self.running.saturating_sub(*outdated);
         let waiting = instances.saturating_sub(running.saturating_add(*staged)).saturating_sub(*unreachable);
-        let mut text = format!("{running} of {instances} tasks are running");
+        let new = if *outdated > 0 { "new " } else { "" };
+        let mut text = format!("{running} of {instances} {new}tasks are running");
         if self.unready > 0 {
             text.push_str(&format!(", {} of them not yet healthy", self.unready));
         }
@@ -374,6 +381,9 @@ impl AppState {
         if waiting > 0 {
             let what = if self.has_failed { " to be restarted" } else { "" };
             text.push_str(&format!(", {waiting} waiting{what}"));
+        }
+        if *outdated > 0 {
+            text.push_str(&format!(", besides {outdated} with an earlier definition"));
         }
         text
     }

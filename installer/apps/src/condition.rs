@@ -9,6 +9,7 @@ use serde::Serialize;
 use super::places;
 use super::view::standings::Standing;
 use super::view::{Agent, App, Failure, Task, View};
+use facts::checkpoints::Cause;
 use model::diagnostic::{few, shortened};
 
 /// How long after a task failure its application is reported as failing.
@@ -33,6 +34,8 @@ pub enum Condition {
     Stuck,
     /// Tasks have failed recently.
     Failing,
+    /// Tasks keep ending, and are replaced.
+    Restarting,
     /// Tasks do not pass their health checks.
     Unhealthy,
     /// Marathon lists tasks as running, but no agent is known to run them.
@@ -74,7 +77,13 @@ impl View {
                 "it is unknown which of its volumes has the latest data; `status` shows how to choose";
             return (Condition::Stuck, Some(cause.to_owned()));
         }
-        let (condition, cause) = self.condition_of_tasks(app);
+        let restarts = self.now.and_then(|now| self.restarts(&app.id).ongoing(now));
+        let (condition, cause) = match self.condition_of_tasks(app) {
+            (Condition::Running | Condition::Waiting, None) if restarts.is_some() => {
+                (Condition::Restarting, restarts)
+            }
+            other => other,
+        };
         let with_data = standings.tasks.iter().filter(|entry| entry.standing != Standing::Spare);
         let lost = few(with_data.filter(|entry| app.has_lost(entry)).map(|entry| &entry.holder.host));
         if lost.is_empty() || app.instances == 0 {
@@ -84,7 +93,7 @@ impl View {
         let data = format!("its original data is on {lost}, and `apps recover` restores that data");
         match (condition, cause) {
             _ if app.is_held() => (Condition::Stuck, Some(format!("{loss}, and waits; {data}"))),
-            (Condition::Running, _) => {
+            (Condition::Running | Condition::Restarting, _) => {
                 (Condition::Replaced, Some(format!("{loss} and is running on a new, empty one; {data}")))
             }
             (_, Some(cause)) => (condition, Some(format!("{loss}; {data}; {cause}"))),
@@ -273,7 +282,11 @@ impl View {
 impl Failure {
     fn cause(&self) -> String {
         let host = self.host.as_deref().unwrap_or("an agent");
-        let message = shortened(self.message.split_whitespace().collect::<Vec<_>>().join(" "), 300);
+        let message = match Cause::of_message(&self.message) {
+            // The message has pages of statistics, and a limit that includes the executor's memory.
+            cause @ Cause::OutOfMemory => cause.to_string(),
+            _ => shortened(self.message.split_whitespace().collect::<Vec<_>>().join(" "), 300),
+        };
         format!("a task failed on {host} at {}: {message}", self.timestamp)
     }
 }

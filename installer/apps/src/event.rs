@@ -1,8 +1,11 @@
 //! What application handling reports while it works.
 
+use std::net::Ipv4Addr;
+
 use serde::Serialize;
 
 use facts::finding::Finding;
+use policy::{Reason, Verdict};
 
 #[derive(Debug)]
 pub enum Event<'a> {
@@ -20,9 +23,31 @@ pub enum Event<'a> {
         heading: &'a str,
         lines: &'a [String],
     },
+    /// The command is about to act on this application, which belongs in the cluster's history.
+    Begins(&'a str),
+    Blocked(&'a Blocked),
     /// The results of one stage of a test with probe tasks.
     Findings(Vec<Finding>),
     Output(Output<'a>),
+}
+
+/// A TCP connection that a task keeps trying to open without a response.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, schemars::JsonSchema)]
+pub struct Blocked {
+    /// The application that opens the connection.
+    pub from: String,
+    /// The application or host that has the address, if it is known.
+    pub to: Option<String>,
+    /// The destination address.
+    pub address: Ipv4Addr,
+    /// The destination port.
+    pub port: u16,
+    /// The verdict of the inventory's network policy; none if no task has this address of the pool.
+    pub verdict: Option<Verdict>,
+    /// The rules that determine the verdict.
+    pub reasons: Vec<Reason>,
+    /// The rule that would admit the connection, or where else to look.
+    pub help: String,
 }
 
 /// Lines that a task has written. They may contain secrets, and must stay out of the run's journal.

@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 use super::definition::parse_id;
 use super::references::placeholder_warnings;
 use super::{AppDefinition, BadDefinition, Dependencies, keys};
-use model::diagnostic::closest;
+use model::diagnostic::{Explanation, closest};
 
 /// The status keys that Marathon adds to the apps in its responses. They are stripped, since Marathon treats a request
 /// with `version` as a rollback to that version.
@@ -49,6 +49,18 @@ impl Definitions {
         let mut bad = Vec::new();
         self.collect(file, "", false, &mut bad);
         if bad.is_empty() { Ok(()) } else { Err(bad) }
+    }
+
+    /// Reads the definition that Marathon has for the app `id`.
+    pub(crate) fn of_marathon(id: &str, app: Value) -> Result<AppDefinition, Explanation> {
+        let mut definitions = Self::default();
+        let errors = definitions.add(app).err().into_iter().flatten();
+        Explanation::all(errors.map(Into::into)).map_or(Ok(()), Err)?;
+        definitions
+            .apps
+            .pop()
+            .filter(|app| app.id() == id)
+            .ok_or_else(|| "Marathon's response is not this app".into())
     }
 
     /// Adds the apps in `value`. `is_group` is true if `value` comes from a `groups` list. It is then treated as a

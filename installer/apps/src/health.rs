@@ -184,7 +184,13 @@ fn applications(view: &View) -> Vec<Finding> {
         }
         let seen = format!("{} is {condition}: {}", app.id, cause?);
         let is_clusters = matches!(view.obstacle(app), Some(Obstacle::Cluster(_)));
-        Some(Finding::new(APPLICATIONS, None, if is_clusters { Level::Failed } else { Level::Warned }, seen))
+        let finding =
+            Finding::new(APPLICATIONS, None, if is_clusters { Level::Failed } else { Level::Warned }, seen);
+        Some(match condition {
+            Condition::Failing | Condition::Restarting => finding
+                .with_remedy(format!("`apps list INVENTORY {}` shows why its tasks have ended.", app.id)),
+            _ => finding,
+        })
     };
     let reachable = view.apps.iter().filter(|app| app.unreachable_tasks().next().is_none());
     let mut findings = Vec::from_iter(reachable.filter_map(|app| finding(app).or_else(|| shared_agent(app))));

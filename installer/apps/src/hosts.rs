@@ -3,7 +3,7 @@
 use std::io::{self, Read, Write};
 use std::time::Duration;
 
-use transport::Command;
+use transport::{Command, Streams};
 
 use crate::event::Event;
 use facts::{Answer, Question};
@@ -29,6 +29,27 @@ pub trait Hosts {
         questions: &[Question],
         pause: Duration,
     ) -> Result<Vec<Answer>, Explanation>;
+
+    /// Runs queries on several different hosts, and returns the responses in the same order.
+    fn ask_all(&mut self, asked: &[(&HostName, Vec<Question>)]) -> Vec<Result<Vec<Answer>, Explanation>> {
+        asked.iter().map(|(host, questions)| self.ask(host, questions, Duration::ZERO)).collect()
+    }
+
+    /// Runs a command at most once, with these streams as its own, and returns its exit status. It fails as soon as
+    /// `is_wanted` returns `false`, which is called several times a second.
+    fn attach(
+        &mut self,
+        _command: (&HostName, &Command),
+        _streams: Streams<'_>,
+        _is_wanted: &mut dyn FnMut(&mut dyn Hosts) -> bool,
+    ) -> Result<i32, Explanation> {
+        Err("these hosts cannot attach to a command".into())
+    }
+
+    /// Has a host run queries when its connection closes, even if this run is killed.
+    fn defer(&mut self, _host: &HostName, _questions: &[Question]) -> Result<(), Explanation> {
+        Err("these hosts cannot defer a query".into())
+    }
 
     /// Runs a command that is repeated if the connection is lost, and returns its output.
     fn run(&mut self, host: &HostName, what: &str, command: &Command) -> Result<Vec<u8>, Explanation>;

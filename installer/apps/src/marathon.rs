@@ -120,6 +120,17 @@ impl Marathon {
         Err(causes.into_iter().fold(silent, Explanation::and))
     }
 
+    /// Has the hosts send a request when this run ends, even if it is killed.
+    pub(crate) fn defer(&self, hosts: &mut dyn Hosts, call: &Call) -> Result<(), Explanation> {
+        self.instances.iter().try_for_each(|(host, address)| hosts.defer(host, &[request(address, call)]))
+    }
+
+    /// Uses the connections to the instances' hosts, so that these do not time out.
+    pub(crate) fn ping(&self, hosts: &mut dyn Hosts) {
+        self.hosts()
+            .for_each(|host| drop(hosts.answers(host, &[Question::Script(":".to_owned())], Duration::ZERO)));
+    }
+
     pub(crate) fn call(&self, hosts: &mut dyn Hosts, call: &Call) -> Result<Value, MarathonError> {
         self.call_after(Duration::ZERO, hosts, call)
     }

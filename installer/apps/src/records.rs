@@ -24,6 +24,9 @@ pub(crate) const UNFINISHED: Records = Records("unfinished");
 /// Launches that have not been seen to succeed, which the next launch of their app takes into account.
 pub(crate) const LAUNCHES: Records = Records("launches");
 
+/// The runs that have changed the cluster.
+pub(crate) const HISTORY: Records = Records("history");
+
 impl Records {
     pub(crate) fn directory(self) -> String {
         format!("{STATE_DIR}/{}", self.0)

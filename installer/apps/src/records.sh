@@ -27,3 +27,14 @@ remove_if_started() {
         remove_record "$1"
     fi
 }
+
+# store_entry NAME TEXT KEPT: a host without a receipt is not yet, or no longer, the tool's.
+store_entry() {
+    [ -e "${records%/*}/receipt.json" ] || return 0
+    store_record "$1" "$2" || return
+    entries=("$records"/*.json)
+    [ "${#entries[@]}" -le "$3" ] || rm -f -- "${entries[@]:0:${#entries[@]}-$3}"
+}
+
+# list_entries [CONDITION]...: the conditions are those of find.
+list_entries() { [ ! -d "$records" ] || find "$records" -name '[!.]*.json' "$@" -exec cat -- {} +; }

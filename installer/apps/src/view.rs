@@ -7,13 +7,15 @@
 mod app;
 mod master;
 pub(crate) mod replicas;
+mod restarts;
 mod shortage;
 pub(crate) mod standings;
 
 pub use app::App;
 pub(crate) use app::{Failure, Network, Task};
 pub use master::Master;
-pub(crate) use master::{Agent, Resources};
+pub(crate) use master::{Agent, Ended, Resources};
+pub use restarts::Restarts;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -23,7 +25,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::store::{self, Endpoint};
-use super::unfinished;
+use super::{history, unfinished};
 use config::desired::{DesiredHost, HealthCheck, Probe};
 use config::resolve::{Cluster, ClusterHost};
 use facts::proof::{Asked, Proof};
@@ -60,6 +62,8 @@ pub struct View {
     pub(crate) has_no_role: bool,
     /// Empty unless the agents were queried.
     pub(crate) shortages: Shortages,
+    /// By the ID of each application that has any.
+    pub(crate) restarts: BTreeMap<String, Restarts>,
 }
 
 impl View {
@@ -70,7 +74,8 @@ impl View {
         let agents = master_question(host, desired, AGENTS).filter(|_| marathon_role(cluster).is_some());
         let records = unfinished::is_trusted(host).then(unfinished::list);
         let gate = replicas::question(cluster, host);
-        [apps_question(host), master_question(host, desired, STATE), agents, clock, records, gate]
+        let history = host.runs("marathon").then(history::recent);
+        [apps_question(host), master_question(host, desired, STATE), agents, clock, records, gate, history]
             .into_iter()
             .flatten()
             .collect()
@@ -93,9 +98,20 @@ impl View {
             })
         };
         let master = Master::elected(of_masters(STATE)).ok();
-        if let Some(master) = &master {
-            apps.iter_mut().for_each(|app| app.mark_crash(&master.crashed));
+        let crashed = master.as_ref().map(Master::crashed).unwrap_or_default();
+        apps.iter_mut().for_each(|app| app.mark_crash(&crashed));
+        let now = clock(marathon);
+        let recent = history::recent();
+        let history = history::listed(proof.hosts.iter().map(|asked| asked.answer(&recent)));
+        let mut ended: BTreeMap<_, Vec<&Ended>> = BTreeMap::new();
+        for end in master.iter().flat_map(|master| &master.ended) {
+            ended.entry(app_of(&end.id)).or_default().push(end);
         }
+        let restarts = apps.iter().filter_map(|app| {
+            let ended = ended.remove(&Some(app.id.clone()))?;
+            Some((app.id.clone(), Restarts::of(app, ended.into_iter(), &history, now?)))
+        });
+        let restarts = restarts.collect();
         // A host that is no longer an agent will not offer its volumes again.
         let has_left = |host: &&ClusterHost| {
             !host.runs("mesos-agent") && master.as_ref().is_some_and(|it| !it.is_active(&host.agent_name))
@@ -112,17 +128,24 @@ impl View {
         Some(Self {
             apps,
             master,
-            now: clock(marathon),
+            now,
             endpoints: store::endpoints(proof),
             volumes,
             has_no_role,
             shortages: Shortages::of(proof),
+            restarts,
         })
     }
 
     /// The application with this ID.
     pub fn app(&self, id: &str) -> Option<&App> {
         self.apps.iter().find(|app| app.id == id)
+    }
+
+    /// The restarts of an application in the last hour, as far as the elected master remembers them.
+    pub fn restarts(&self, app: &str) -> &Restarts {
+        static NONE: Restarts = Restarts::NONE;
+        self.restarts.get(app).unwrap_or(&NONE)
     }
 
     /// How long before the snapshot the Marathon timestamp `time` was. Returns `None` if the snapshot's time is

@@ -8,11 +8,13 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Map, Value as Json};
 
-use apps::AppDefinition;
-use apps::Stream;
 use apps::api::Task;
-use apps::commands::AppOutcome;
+use apps::commands::{AppOutcome, AppVersion};
 use apps::health::Condition;
+use apps::history::Entry;
+use apps::inspect::ends::End;
+use apps::inspect::usage::{AgentUsage, AppUsage};
+use apps::{AppDefinition, Blocked, Stream};
 use deploy::event::Totals;
 use deploy::mission::EarlierRun;
 use planner::archive::Manifest;
@@ -89,7 +91,7 @@ pub enum Answer<'a> {
         #[serde(skip_serializing_if = "Option::is_none")]
         help: Option<String>,
     },
-    /// `apps list`, `launch`, `restart`, `recover` and `remove`: the current state of an app, with the command's result for it.
+    /// `apps list`, and the `apps` commands that make changes: the current state of an app, with the command's result for it.
     App {
         /// The app ID.
         id: &'a str,
@@ -119,7 +121,21 @@ pub enum Answer<'a> {
         condition: Option<Condition>,
         /// The changes that the command made, or would make in a dry run, one per line.
         changes: &'a [String],
+        /// How many tasks have ended unintentionally in the last hour; only for `list`, and only with an elected master.
+        restarts: Option<usize>,
     },
+    /// `apps list` of one application or group: a task that has ended.
+    TaskEnd(&'a End),
+    /// `apps rollback --list`: a definition that Marathon keeps.
+    AppVersion(&'a AppVersion),
+    /// `apps top`: the resources of an application.
+    AppUsage(&'a AppUsage),
+    /// `apps top`: the resources of an agent.
+    AgentUsage(&'a AgentUsage),
+    /// `policy --blocked`, and a failed `apps launch` or `restart`: a connection that gets no response.
+    Blocked(&'a Blocked),
+    /// `report --inventory`: a run that has changed the cluster.
+    History(&'a Entry),
     /// `apps logs`, and a failed `apps launch` or `restart`: output of a task.
     TaskOutput {
         /// The task's ID.

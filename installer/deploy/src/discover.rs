@@ -7,7 +7,8 @@ use std::time::Duration;
 use rayon::prelude::*;
 
 use crate::host::{Connect, Host, HostError};
-use crate::run::{RunError, in_pool};
+use crate::pool::in_pool;
+use crate::run::RunError;
 use facts::running::{Peer, Running};
 use facts::{Answer, Question};
 use model::HostName;
@@ -46,7 +47,8 @@ pub fn discover<C: Connect, E: From<RunError>>(
                 .with_max_len(1)
                 .map(|name| visit(&connector, name, calico_only))
                 .collect()
-        })?;
+        })
+        .map_err(RunError::from)?;
         let mut peers = Vec::new();
         for ((name, address), visit) in wave.iter().zip(visits) {
             let added = visit.map_err(|error| error.explanation()).and_then(|(running, [more, later])| {

@@ -9,4 +9,5 @@ pub mod event;
 pub mod execute;
 pub mod host;
 pub mod mission;
+mod pool;
 pub mod run;

@@ -11,6 +11,7 @@ pub mod ssh;
 pub use command::Command;
 
 use std::io::{Read, Write};
+use std::os::fd::BorrowedFd;
 
 use model::diagnostic::{Explain, Explanation};
 use model::{HostName, HostPath};
@@ -58,6 +59,20 @@ pub trait Session: Send {
         Ok(finished)
     }
 
+    /// Runs `command` with these streams as its own, for as long as it takes, and returns its exit status. Every byte is
+    /// passed on at once. `is_wanted` is called several times a second; if it returns `false`, the connection is closed.
+    ///
+    /// # Errors
+    /// The transport or a stream failed, or the command is no longer wanted.
+    fn attach(
+        &mut self,
+        _command: &Command,
+        _streams: Streams<'_>,
+        _is_wanted: &mut dyn FnMut() -> bool,
+    ) -> Result<i32, TransportError> {
+        Err(TransportError::broken("this session cannot attach to a command"))
+    }
+
     /// Appends `upload.source`, from `upload.offset` on, to the remote file `upload.target`. `progress` receives the
     /// number of bytes sent so far, `offset` included.
     ///
@@ -74,6 +89,13 @@ pub trait Session: Send {
     /// # Errors
     /// The transport failed.
     fn hold(&mut self, command: &Command) -> Result<Held, TransportError>;
+}
+
+/// The local ends of a command's standard streams.
+pub struct Streams<'a> {
+    pub input: BorrowedFd<'a>,
+    pub output: &'a mut dyn Write,
+    pub errors: &'a mut dyn Write,
 }
 
 /// A file to be uploaded.

@@ -7,7 +7,7 @@
 use std::io::{Read, Write};
 use std::time::Instant;
 
-use crate::{Command, Held, Output, Session, TransportError, Upload};
+use crate::{Command, Held, Output, Session, Streams, TransportError, Upload};
 use model::HostName;
 use model::diagnostic::shortened;
 
@@ -64,6 +64,23 @@ impl Session for Logged {
         let started = Instant::now();
         let result = self.session.stream(command, input, output);
         self.log(started, result.as_ref().map(exit_status), &command_line(command));
+        result
+    }
+
+    fn attach(
+        &mut self,
+        command: &Command,
+        streams: Streams<'_>,
+        is_wanted: &mut dyn FnMut() -> bool,
+    ) -> Result<i32, TransportError> {
+        let started = Instant::now();
+        let result = self.session.attach(command, streams, is_wanted);
+        // The arguments are the operator's, and may be secret.
+        self.log(
+            started,
+            result.as_ref().map(|status| format!("exit status {status}")),
+            "attach to a command",
+        );
         result
     }
 

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::baseline::Baseline;
 use super::cancel::{self, Next};
+use super::crashes::Crashes;
 use super::outcome::{AppOutcome, Outcome};
 use super::session::Session;
 use super::watch::Watch;
@@ -49,6 +50,7 @@ pub(super) struct Deployment {
     /// The apps whose task failure a progress line has shown. Such a message can be a whole stack trace.
     shown_failures: BTreeSet<String>,
     pub(super) replaced: BTreeMap<String, Replaced>,
+    crashes: Crashes,
 }
 
 impl Deployment {
@@ -60,6 +62,7 @@ impl Deployment {
             watches: BTreeMap::new(),
             shown_failures: BTreeSet::new(),
             replaced: BTreeMap::new(),
+            crashes: Crashes::new(session.hosts.elapsed()),
         }
     }
 
@@ -124,7 +127,7 @@ impl Deployment {
 
     fn send_restart(&mut self, session: &mut Session<'_>, id: &str) -> Result<Outcome, MarathonError> {
         let Some(current) = session.marathon.definition(session.hosts, id)? else {
-            return Ok(Outcome::not_found(id));
+            return Ok(session.not_found(id));
         };
         if let Some(why) = blocks_deployment(&current) {
             return Ok(Outcome::failed(id, why));
@@ -132,6 +135,7 @@ impl Deployment {
         if session.hosts.is_cancelled() {
             return Ok(Outcome::failed(id, "interrupted before the app was restarted"));
         }
+        session.announce(id);
         let app = App::read(&current).unwrap_or_default();
         let clears = cancel::is_needed(&app, self.options.force);
         if clears && let Err(why) = cancel::clear(session, &app, Next::Restart) {
@@ -158,6 +162,7 @@ impl Deployment {
             let (wanted, baseline) = prepare(session, app, &current, keeps_instances)?;
             return Ok(self.update(session, &Update { wanted: &wanted, current: &current }, baseline));
         }
+        session.announce(id);
         session.hosts.report(Event::Changes { app: id, heading: "creating the app", lines: &[] });
         let absent = App::default();
         let first = self.first_step(session, app, &absent, false);
@@ -203,6 +208,7 @@ impl Deployment {
         }
         let changes = update.changes(session.cluster);
         if !changes.is_empty() {
+            session.announce(id);
             session.hosts.report(Event::Changes { app: id, heading: "updating the app", lines: &changes });
         }
         let clears = !changes.is_empty()
@@ -290,15 +296,17 @@ impl Deployment {
         outcomes: impl Iterator<Item = &'o mut Outcome>,
         mut pause: Duration,
     ) -> bool {
-        let starting: Vec<&mut Outcome> = outcomes.filter(|it| self.is_awaited(it)).collect();
+        let mut starting: Vec<&mut Outcome> = outcomes.filter(|it| self.is_awaited(it)).collect();
         let (has_any, reminds) = (!starting.is_empty(), session.is_reminder_due());
         if has_any {
             session.probe_unreachable_agents_again();
         }
-        let mut view = None;
-        for outcome in starting {
+        for outcome in &mut starting {
             let now = self.poll_app(session, &outcome.id, std::mem::take(&mut pause));
-            *outcome = Outcome { changes: std::mem::take(&mut outcome.changes), ..now };
+            **outcome = Outcome { changes: std::mem::take(&mut outcome.changes), ..now };
+        }
+        let mut view = self.crashes.give_up(session, &mut starting);
+        for outcome in starting {
             let mut cause =
                 || cause(view.get_or_insert_with(|| session.view().unwrap_or_default()), &outcome.id);
             match (outcome.kind, &outcome.state) {
@@ -307,7 +315,7 @@ impl Deployment {
                     let mut help =
                         "Marathon continues the deployment; `apps list` shows its progress".to_owned();
                     if !outcome.changes.is_empty() {
-                        help += ", and `apps launch --force` with the previous file undoes it";
+                        help += ", and `apps rollback` undoes it";
                     }
                     if self.watches.get(&outcome.id).is_some_and(|watch| watch.has_pending_replicas) {
                         help += "\nTo add the remaining replicas, launch the file again without --keep-instances.";
@@ -373,7 +381,7 @@ impl Deployment {
     /// An app remains `Accepted` while Marathon restarts or elects a leader, which then resumes the deployment.
     fn after_failed_poll(&self, session: &mut Session<'_>, id: &str, error: MarathonError) -> Outcome {
         if error.is_not_found() {
-            return Outcome::not_found(id);
+            return session.not_found(id);
         }
         let has_time = session.hosts.elapsed() < self.until && !session.hosts.is_cancelled();
         // Pauses take place on Marathon's host, so waiting needs one that is reachable.
@@ -440,7 +448,11 @@ fn without_dependency(id: &str, dependency: &str) -> Outcome {
 /// Why an app's tasks do not start, as an addition to their state. That already includes any task failure.
 fn cause(view: &View, id: &str) -> String {
     match view.app(id).map(|app| view.condition(app)) {
-        Some((condition, Some(cause))) if condition != Condition::Failing => format!("; {cause}"),
+        Some((condition, Some(cause)))
+            if !matches!(condition, Condition::Failing | Condition::Restarting) =>
+        {
+            format!("; {cause}")
+        }
         _ => String::new(),
     }
 }

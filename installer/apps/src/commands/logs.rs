@@ -1,4 +1,4 @@
-//! `apps logs`, and the task output after a launch that timed out.
+//! `apps logs`, and the task output after a launch that has failed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -7,8 +7,9 @@ use super::outcome::{AppOutcome, CommandError, Outcome};
 use super::session::Session;
 use crate::api::AppState;
 use crate::event::{Event, Output};
-use crate::logs::{Lines, Reader, TaskRun, exited_question};
+use crate::inspect::logs::{Lines, Reader, TaskRun, exited_question};
 use crate::marathon::MarathonError;
+use config::resolve::ClusterHost;
 use facts::{Answer, Question};
 use model::diagnostic::{Explanation, few, quantity};
 
@@ -46,7 +47,8 @@ pub fn logs(
         Err(error) => return Ok(Some(Outcome::failed(id, error))),
     };
     if let Some(part) = options.task {
-        select(&mut runs, id, part).map_err(CommandError::Usage)?;
+        select(runs.iter().map(|run| run.task.as_str()), id, part).map_err(CommandError::Usage)?;
+        runs.retain(|run| run.task.contains(part));
     }
     if runs.len() > MOST_TASKS {
         let all = runs.len();
@@ -72,29 +74,32 @@ pub fn logs(
     Ok(Explanation::all(tail.read(session, false)).map(|why| Outcome::failed(id, why)))
 }
 
-fn not_an_app(session: &mut Session<'_>, id: &str) -> Outcome {
+pub(super) fn not_an_app(session: &mut Session<'_>, id: &str) -> Outcome {
     let members = session.marathon.apps_below(session.hosts, id).unwrap_or_default();
     if members.is_empty() {
-        return Outcome::not_found(id);
+        return session.not_found(id);
     }
     let help = format!("pass one of its apps: {}", few(members));
-    Outcome::failed(id, Explanation::new("this is a group, and `apps logs` shows one app", help))
+    Outcome::failed(id, Explanation::new("this is a group, and the command needs one app", help))
 }
 
-fn select(runs: &mut Vec<TaskRun>, id: &str, part: &str) -> Result<(), Explanation> {
-    let all: BTreeSet<&str> = runs.iter().map(|run| run.task.as_str()).collect();
-    let picked = all.iter().filter(|task| task.contains(part)).count();
-    if picked != 1 {
-        return Err(Explanation::new(
+/// The only one of an app's tasks whose ID contains `part`.
+pub(super) fn select<'a>(
+    tasks: impl Iterator<Item = &'a str>,
+    id: &str,
+    part: &str,
+) -> Result<&'a str, Explanation> {
+    let all = BTreeSet::from_iter(tasks);
+    match Vec::from_iter(all.iter().filter(|task| task.contains(part)))[..] {
+        [task] => Ok(task),
+        ref picked => Err(Explanation::new(
             format!(
                 "`--task {part}` must match exactly one task, but matches {} of {id}",
-                quantity(picked, "task")
+                quantity(picked.len(), "task")
             ),
-            format!("the app's tasks are: {}", few(all)),
-        ));
+            format!("the app's tasks are: {}", few(&all)),
+        )),
     }
-    runs.retain(|run| run.task.contains(part));
-    Ok(())
 }
 
 /// Sends new output until an interrupt, until the app is removed, or until the output is no longer wanted.
@@ -136,20 +141,30 @@ fn follow(
     }
 }
 
-/// For each app whose launch timed out with failed or unhealthy tasks, sends the latest output of one of the app's
-/// tasks.
+/// For the apps that have not come to run, sends the latest output of one task each, and their blocked connections.
 pub(super) fn show_failing_tasks(session: &mut Session<'_>, outcomes: &[Outcome]) {
-    let is_troubled = |it: &&Outcome| {
-        it.kind == AppOutcome::Waiting && it.state.as_ref().is_some_and(AppState::has_trouble)
-    };
-    for outcome in outcomes.iter().filter(is_troubled).take(MOST_FAILURES) {
-        let runs = runs(session, &outcome.id, false, Duration::ZERO).unwrap_or_default();
-        let has_failed = outcome.state.as_ref().is_some_and(AppState::has_failed);
+    let waiting = Vec::from_iter(outcomes.iter().filter(|it| it.kind == AppOutcome::Waiting));
+    if waiting.is_empty() {
+        return;
+    }
+    let view = session.view().unwrap_or_default();
+    let has_restarted = |outcome: &Outcome| view.restarts(&outcome.id).count() > 0;
+    let is_troubled =
+        |it: &&&Outcome| has_restarted(it) || it.state.as_ref().is_some_and(AppState::has_trouble);
+    for outcome in waiting.iter().filter(is_troubled).take(MOST_FAILURES) {
+        let runs = runs(session, &outcome.id, has_restarted(outcome), Duration::ZERO).unwrap_or_default();
+        let has_failed = has_restarted(outcome) || outcome.state.as_ref().is_some_and(AppState::has_failed);
         let tasks = || outcome.state.iter().flat_map(|state| &state.tasks);
         let is_healthy = |id: &str| tasks().any(|task| task.id == id && task.healthy == Some(true));
         let run = runs.iter().filter(|run| run.is_over == has_failed).min_by_key(|run| is_healthy(&run.task));
         let readers = run.into_iter().flat_map(Reader::both).collect();
         Tail { readers, lines: LINES_AFTER_FAILURE, ..Tail::default() }.read(session, false);
+    }
+    if !session.hosts.is_cancelled() {
+        let is_reachable =
+            |host: &&ClusterHost| session.unreachable_agents.iter().all(|it| it.hostname != host.agent_name);
+        let agents = Vec::from_iter(session.cluster.running("mesos-agent").filter(is_reachable));
+        session.report_blocked(&view, &agents, |id| waiting.iter().any(|outcome| outcome.id == id));
     }
 }
 
@@ -168,7 +183,7 @@ fn runs(
             exited.extend(session.hosts.answers(&host.name, &[question], Duration::ZERO));
         }
     }
-    Ok(crate::logs::runs(&app, &exited))
+    Ok(crate::inspect::logs::runs(&app, &exited))
 }
 
 /// The task output streams that are being read.

@@ -2,7 +2,9 @@
 
 mod baseline;
 mod cancel;
+mod crashes;
 mod deployment;
+mod exec;
 mod gate;
 mod launch;
 mod logs;
@@ -20,9 +22,11 @@ mod session;
 #[cfg(test)]
 mod tests;
 mod transfer;
+mod versions;
 mod watch;
 
 pub use deployment::DeployOptions;
+pub use exec::{Attachment, Place, exec, run};
 pub use launch::{LaunchOptions, launch, restart};
 pub use logs::{LogsOptions, logs};
 pub use move_data::move_data;
@@ -33,3 +37,4 @@ pub use repair::repair;
 pub use save_and_load::{FileOptions, load, save};
 pub use session::Session;
 pub use transfer::CopyOptions;
+pub use versions::{AppVersion, go_back, scale, versions};

@@ -43,8 +43,8 @@ pub fn move_data<E: From<CommandError>>(
         return Err(CommandError::Usage(why).into());
     }
     let view = session.view().map_err(CommandError::Unavailable)?;
-    let Some(source) = view.app(from) else { return Ok(Outcome::not_found(from)) };
-    let Some(target) = view.app(to) else { return Ok(Outcome::not_found(to)) };
+    let Some(source) = view.app(from) else { return Ok(session.not_found(from)) };
+    let Some(target) = view.app(to) else { return Ok(session.not_found(to)) };
     let plan = Move::new(session, &view, source, target).map_err(refuse)?;
     let is_copied = source.instances == 0 && plan.is_copied(session).map_err(refuse)?;
     if is_copied && target.instances > 0 {
@@ -61,6 +61,8 @@ pub fn move_data<E: From<CommandError>>(
         return Ok(Outcome { changes, ..Outcome::new(AppOutcome::Differs, to, "nothing was changed") });
     }
     confirm()?;
+    session.announce(from);
+    session.announce(to);
     Ok(Outcome { changes, ..plan.execute(session, options) })
 }
 

@@ -26,7 +26,7 @@ pub enum AppOutcome {
     Running,
     /// Marathon accepted the request for the app. For `save` and `load`: the copy is done, and the app has no instances.
     Accepted,
-    /// Some tasks were not running before the timeout.
+    /// Some tasks were not running before the timeout, or kept crashing.
     Waiting,
     /// Marathon rejected the request or did not respond, or one of the app's dependencies is not running.
     Failed,
@@ -42,7 +42,7 @@ pub enum AppOutcome {
     Unlisted,
     /// The app's lost or orphaned volumes were released.
     Released,
-    /// The new definition did not run before the timeout, and the app is running with its previous one again.
+    /// The new definition did not come to run, and the app is running with its previous one again.
     RolledBack,
     /// Marathon's response was lost, so it may or may not have made the change.
     Unknown,
@@ -84,10 +84,6 @@ impl Outcome {
 
     pub(super) fn failed(id: &str, why: impl Into<Explanation>) -> Self {
         Self::new(AppOutcome::Failed, id, why)
-    }
-
-    pub fn not_found(id: &str) -> Self {
-        Self::failed(id, Explanation::new("the app does not exist in Marathon", "`apps list` shows all apps"))
     }
 
     pub(super) fn of_error(id: &str, error: &MarathonError) -> Self {

@@ -23,7 +23,7 @@ pub fn recover<E: From<CommandError>>(
 ) -> Result<Outcome, E> {
     let refuse = |why: Explanation| CommandError::Refused(why.prefixed(format!("cannot recover {id}: ")));
     let view = session.view().map_err(CommandError::Unavailable)?;
-    let Some(app) = view.app(id) else { return Ok(Outcome::not_found(id)) };
+    let Some(app) = view.app(id) else { return Ok(session.not_found(id)) };
     let standings = match app.volume_sizes().next() {
         Some(_) => session.gate(Request::Show, id, LOCK).map_err(refuse)?,
         None => Standings::default(),
@@ -39,6 +39,7 @@ pub fn recover<E: From<CommandError>>(
         return Ok(Outcome { changes, ..Outcome::new(AppOutcome::Differs, id, "nothing was changed") });
     }
     confirm()?;
+    session.announce(id);
     let outcome = execute(session, app, &steps, options).unwrap_or_else(|why| {
         Outcome::failed(id, why.with_help("No data was deleted. Run the same command again to resume."))
     });

@@ -16,7 +16,7 @@ use crate::volumes::{blocks_deployment, left_by_removal};
 pub fn remove(session: &mut Session<'_>, id: &str) -> Vec<Outcome> {
     match try_remove(session, id) {
         Ok(outcomes) => outcomes,
-        Err(error) if error.is_not_found() => vec![Outcome::not_found(id)],
+        Err(error) if error.is_not_found() => vec![session.not_found(id)],
         Err(error) => vec![Outcome::of_error(id, &error)],
     }
 }
@@ -37,6 +37,7 @@ fn try_remove(session: &mut Session<'_>, id: &str) -> Result<Vec<Outcome>, Marat
         return Ok(blocked);
     }
     let left = Vec::from_iter(apps.iter().map(|(id, app)| left_behind(session, id, app)));
+    apps.iter().for_each(|(id, _)| session.announce(id));
     session.marathon.call(session.hosts, &call)?;
     if apps.is_empty() {
         return Ok(vec![Outcome::new(AppOutcome::Removed, id, "the group had no apps")]);

@@ -173,8 +173,7 @@ fn last_good(
             "Launch a working file with --force.",
         )
     })?;
-    let mut definitions = Definitions::default();
-    let good = definitions.add(definition).ok().and_then(|()| definitions.apps.pop());
-    let good = good.filter(|app| app.id() == id).ok_or("the previous definition is invalid")?;
+    let good = Definitions::of_marathon(id, definition)
+        .map_err(|why| why.prefixed("the previous definition is invalid: "))?;
     Ok(if keeps_instances || is_before { good.with_instances(baseline.instances) } else { good })
 }

@@ -137,7 +137,7 @@ fn run<E: From<CommandError>>(
 ) -> Result<Outcome, E> {
     let refuse = |why: Explanation| CommandError::Refused(why.prefixed(format!("cannot {verb} {id}: ")));
     let view = session.view().map_err(CommandError::Unavailable)?;
-    let Some(app) = view.app(id) else { return Ok(Outcome::not_found(id)) };
+    let Some(app) = view.app(id) else { return Ok(session.not_found(id)) };
     let selected = select(session, &view, app, task).map_err(refuse)?;
     let changes = describe(session, &selected).map_err(refuse)?;
     session.hosts.report(Event::Changes { app: id, heading: "plan", lines: &changes });
@@ -145,6 +145,7 @@ fn run<E: From<CommandError>>(
         return Ok(Outcome { changes, ..Outcome::new(AppOutcome::Differs, id, "nothing was changed") });
     }
     confirm()?;
+    session.announce(id);
     let outcome = match execute(session, &selected) {
         Ok(done) if selected.returns => {
             pause::await_start(session, app, &[selected.holder], copy.timeout, done)

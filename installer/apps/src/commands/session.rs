@@ -4,20 +4,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::outcome::CommandError;
+use super::outcome::{CommandError, Outcome};
 use crate::api::Info;
 use crate::event::Event;
 use crate::hosts::{Hosts, PAUSE};
+use crate::inspect::blocked;
+use crate::inspect::ends::{self, End};
+use crate::inspect::usage::Usage;
 use crate::marathon::{ATTEMPTS, Marathon, MarathonError};
 use crate::records;
 use crate::unreachable::unreachable_among;
 use crate::view::{Agent, View, apps_question};
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
-use facts::Question;
 use facts::proof::{Asked, Proof};
+use facts::{Answer, Question};
 use model::HostName;
-use model::diagnostic::{Explanation, commas};
+use model::diagnostic::{Explanation, commas, suggestion};
 
 /// When a long wait is first reported, and how often after that.
 const FIRST_REMINDER: Duration = Duration::from_secs(10);
@@ -59,13 +62,20 @@ impl<'a> Session<'a> {
     pub fn view(&mut self) -> Result<View, Explanation> {
         let packages = BTreeMap::new();
         let mut proof = Proof { cluster: self.cluster, hosts: Vec::new() };
-        for &(host, desired) in &self.reachable {
-            let questions = View::questions(self.cluster, host, desired);
-            if !questions.is_empty() {
-                let answers = self.hosts.answers(&host.name, &questions, Duration::ZERO);
-                let answers = questions.into_iter().zip(answers).collect();
-                proof.hosts.push(Asked { host, desired, packages: &packages, answers });
-            }
+        let all = self.reachable.iter().map(|&(host, desired)| {
+            ((host, desired), (&host.name, View::questions(self.cluster, host, desired)))
+        });
+        let (hosts, asked): (Vec<_>, Vec<_>) =
+            all.filter(|(_, (_, questions))| !questions.is_empty()).unzip();
+        let answers = self.hosts.ask_all(&asked);
+        for (((host, desired), (_, questions)), answers) in hosts.into_iter().zip(asked).zip(answers) {
+            let answers = answers.unwrap_or_else(|_| vec![Answer::Nothing; questions.len()]);
+            proof.hosts.push(Asked {
+                host,
+                desired,
+                packages: &packages,
+                answers: questions.into_iter().zip(answers).collect(),
+            });
         }
         let is_too_long = |asked: &Asked<'_>| {
             apps_question(asked.host).is_some_and(|question| asked.answer(&question).is_truncated())
@@ -107,6 +117,49 @@ impl<'a> Session<'a> {
         for warning in self.unreachable_agents.iter().filter_map(|agent| view.obstruction(agent, ids)) {
             self.hosts.report(Event::Warning(warning));
         }
+    }
+
+    /// The outcome for an ID that is no app's, which suggests the right ones.
+    pub fn not_found(&mut self, id: &str) -> Outcome {
+        let help = match self.marathon.apps_below(self.hosts, "").unwrap_or_default()[..] {
+            [] => "`apps list` shows all apps".to_owned(),
+            ref ids => suggestion(id, "apps", ids.iter().map(String::as_str)),
+        };
+        Outcome::failed(id, Explanation::new("the app does not exist in Marathon", help))
+    }
+
+    pub fn usage(&mut self, view: &View, agents: &[&ClusterHost]) -> Usage {
+        Usage::measure(self.hosts, view, agents)
+    }
+
+    /// The latest ends of the tasks of the app or group `id`.
+    pub fn ends(&mut self, view: &View, id: &str, agents: &[&ClusterHost]) -> Vec<End> {
+        let (ends, errors) = ends::find(self.hosts, self.cluster, view, (id, agents));
+        for why in errors {
+            self.hosts.report(Event::Warning(format!("the causes are unknown on {}", why.headline())));
+        }
+        ends
+    }
+
+    /// Reports the blocked connections of the apps that `is_wanted` accepts, and returns their number. Also returns the errors
+    /// of the agents that could not be watched.
+    pub fn report_blocked(
+        &mut self,
+        view: &View,
+        agents: &[&ClusterHost],
+        is_wanted: impl Fn(&str) -> bool,
+    ) -> (usize, Vec<Explanation>) {
+        let apps = view.apps.iter().filter(|app| is_wanted(&app.id));
+        let hosts = BTreeSet::from_iter(apps.flat_map(|app| app.live_tasks()).map(|task| &task.host));
+        let agents = Vec::from_iter(agents.iter().copied().filter(|agent| hosts.contains(&agent.agent_name)));
+        let (mut found, errors) = blocked::find(self.hosts, self.cluster, view, &agents);
+        found.retain(|connection| is_wanted(&connection.from));
+        found.iter().for_each(|connection| self.hosts.report(Event::Blocked(connection)));
+        (found.len(), errors)
+    }
+
+    pub(super) fn announce(&mut self, id: &str) {
+        self.hosts.report(Event::Begins(id));
     }
 
     fn masters(&self) -> Vec<HostName> {

@@ -10,6 +10,7 @@ use super::read;
 use super::standings::Standings;
 use crate::unfinished::Record;
 use facts::Answer;
+use policy::{Group, Kind};
 
 /// An application with its tasks.
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -32,7 +33,7 @@ pub struct App {
     require_ports: bool,
     port_definitions: Option<Vec<Port>>,
     container: Option<Container>,
-    ip_address: Option<IgnoredAny>,
+    ip_address: Option<IpAddress>,
     health_checks: Vec<IgnoredAny>,
     pub(crate) readiness_checks: Vec<IgnoredAny>,
     /// `None` unless they were requested.
@@ -72,6 +73,12 @@ struct Container {
     network: Option<String>,
     parameters: Option<Vec<Parameter>>,
     volumes: Option<Vec<Mount>>,
+}
+
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(default)]
+struct IpAddress {
+    groups: Option<Vec<String>>,
 }
 
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -305,12 +312,29 @@ impl App {
         self.disk + self.volume_sizes().sum::<f64>()
     }
 
+    fn docker_network(&self) -> Option<&str> {
+        let docker = self.container.as_ref()?.docker.as_deref()?;
+        let named = docker.parameters.iter().flatten().rfind(|it| it.key == "net" || it.key == "network");
+        named.map(|it| it.value.as_str()).or(docker.network.as_deref())
+    }
+
+    /// The groups whose rules apply to tasks with their own addresses.
+    pub(crate) fn groups(&self) -> Vec<Group> {
+        match self.docker_network().filter(|name| !name.eq_ignore_ascii_case("host")) {
+            Some(name) => Vec::from_iter(Group::new(Kind::Network, name)),
+            None => {
+                let names = self.ip_address.iter().flat_map(|address| address.groups.iter().flatten());
+                names.filter_map(|name| Group::new(Kind::Netgroup, name).ok()).collect()
+            }
+        }
+    }
+
+    pub(crate) fn has_health_checks(&self) -> bool {
+        !self.health_checks.is_empty()
+    }
+
     pub(crate) fn network(&self) -> Network {
-        let docker = self.container.as_ref().and_then(|container| container.docker.as_deref());
-        let parameters = docker.into_iter().flat_map(|docker| docker.parameters.iter().flatten());
-        let named =
-            parameters.rev().find(|it| it.key == "net" || it.key == "network").map(|it| it.value.as_str());
-        match named.or_else(|| docker?.network.as_deref()) {
+        match self.docker_network() {
             Some("bridge" | "BRIDGE") => Network::Bridge,
             None | Some("host" | "HOST") if self.ip_address.is_none() => Network::Host,
             _ => Network::Own,

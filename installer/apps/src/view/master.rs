@@ -23,8 +23,8 @@ pub struct Master {
     pub(crate) frameworks: Vec<Framework>,
     /// The IDs of the tasks of all frameworks.
     pub(crate) tasks: BTreeSet<String>,
-    /// The IDs of the tasks whose last finished run has failed.
-    pub(super) crashed: BTreeSet<String>,
+    /// The last 100 launches of each framework that have ended since this master's election, oldest first.
+    pub(crate) ended: Vec<Ended>,
     /// The deadline for agents to re-register after the master's election.
     pub(crate) waits_until: Option<Timestamp>,
     /// How long an agent may miss pings before the master removes it.
@@ -42,7 +42,7 @@ pub(crate) struct Agent {
     pub(crate) active: bool,
     pub(crate) attributes: BTreeMap<String, Value>,
     pub(crate) version: Option<String>,
-    resources: Resources,
+    pub(crate) resources: Resources,
     /// The amounts of this agent's CPUs, memory and disk that are in use, according to the master. The master bases its
     /// offers on these amounts. They exclude the overhead that the agent adds for each executor, which the agent's own
     /// metrics include.
@@ -128,6 +128,7 @@ struct Named {
 #[serde(default)]
 struct Completed {
     id: String,
+    slave_id: String,
     state: String,
     statuses: Vec<Status>,
 }
@@ -136,13 +137,42 @@ struct Completed {
 #[serde(default)]
 struct Status {
     state: String,
+    timestamp: f64,
+    healthy: Option<bool>,
 }
 
-/// A launch that collides with the old executor never runs, and so does not count.
-fn crashed(completed: impl Iterator<Item = Completed>) -> BTreeSet<String> {
-    let runs = completed.filter(|task| task.statuses.iter().any(|status| status.state == "TASK_RUNNING"));
-    let last = BTreeMap::from_iter(runs.map(|task| (task.id, task.state)));
-    last.into_iter().filter(|(_, state)| state == "TASK_FAILED").map(|(id, _)| id).collect()
+/// A launch of a task that has ended.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Ended {
+    pub(crate) id: String,
+    /// `None` if the master has removed the agent.
+    pub(crate) host: Option<String>,
+    pub(crate) state: String,
+    pub(crate) is_unhealthy: bool,
+    /// A launch of a task with volumes that collides with the old executor never runs.
+    pub(crate) has_run: bool,
+    /// The time of its first status. A change of health replaces that (`Master::updateTask`).
+    pub(crate) began: Timestamp,
+    pub(crate) time: Timestamp,
+}
+
+impl Completed {
+    fn ended(self, agents: &[Agent]) -> Ended {
+        let time = |status: Option<&Status>| {
+            status
+                .and_then(|it| Timestamp::from_millisecond((it.timestamp * 1000.0) as i64).ok())
+                .unwrap_or_default()
+        };
+        Ended {
+            host: agents.iter().find(|agent| agent.id == self.slave_id).map(|agent| agent.hostname.clone()),
+            is_unhealthy: self.statuses.last().is_some_and(|status| status.healthy == Some(false)),
+            has_run: self.statuses.iter().any(|status| status.state == "TASK_RUNNING"),
+            began: time(self.statuses.first()),
+            time: time(self.statuses.last()),
+            id: self.id,
+            state: self.state,
+        }
+    }
 }
 
 impl Master {
@@ -164,16 +194,23 @@ impl Master {
         let (waits_until, agent_timeout) = (state.waits_until(), state.agent_timeout());
         let tasks = state.frameworks.iter_mut().flat_map(|framework| std::mem::take(&mut framework.tasks));
         let tasks = tasks.chain(state.orphan_tasks).map(|task| task.id).collect();
-        let crashed =
-            crashed(state.frameworks.iter_mut().flat_map(|it| std::mem::take(&mut it.completed_tasks)));
+        let completed = state.frameworks.iter_mut().flat_map(|it| std::mem::take(&mut it.completed_tasks));
+        let ended = completed.map(|task| task.ended(&state.slaves)).collect();
         Ok(Self {
             agents: state.slaves,
             frameworks: state.frameworks,
             tasks,
-            crashed,
+            ended,
             waits_until,
             agent_timeout,
         })
+    }
+
+    /// The IDs of the tasks whose last finished run has failed.
+    pub(super) fn crashed(&self) -> BTreeSet<String> {
+        let last =
+            BTreeMap::from_iter(self.ended.iter().filter(|it| it.has_run).map(|it| (&it.id, &it.state)));
+        last.into_iter().filter(|(_, state)| *state == "TASK_FAILED").map(|(id, _)| id.clone()).collect()
     }
 
     /// Whether the agent on a host is registered and connected.

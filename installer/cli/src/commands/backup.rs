@@ -55,7 +55,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         Run::gather(prepared.options(&reporter, Some(&holder), BTreeSet::new()), &prepared.desired)?;
     prepared.require_certificates(&run)?;
     let how = Change::default();
-    let operator = Terminal { prepared: &prepared, reporter: &reporter, how: &how };
+    let operator = Terminal::new(common, &prepared, &reporter, &how, &run);
     let source = match args.from_copies {
         true => Source::Copies(args.before.unwrap_or(Timestamp::MAX)),
         false => Source::Services,

@@ -34,7 +34,7 @@ use anstream::ColorChoice;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 use crate::line::{Line, Summary};
-use crate::report::{Log, json_line};
+use crate::report::{Log, json_line, release_all, release_warnings};
 use crate::support::omitted::assuming;
 use crate::support::{dash, examples, help};
 
@@ -115,9 +115,9 @@ pub enum Command {
     Restore(restore::Args),
     /// Print the steps to install a host manually.
     Explain(explain::Args),
-    /// Show a past run, optionally as an HTML page.
+    /// Show a past run, or the history of a cluster.
     Report(report::Args),
-    /// Launch, list and remove applications.
+    /// Launch, inspect and remove applications.
     #[command(after_long_help = examples::APPS)]
     Apps(apps::Args),
     /// Create local hosts for development and tests.
@@ -145,8 +145,12 @@ pub fn main() -> ExitCode {
         Color::Always => ColorChoice::Always.write_global(),
         Color::Never => ColorChoice::Never.write_global(),
     }
-    let status =
-        dash::check(&command, &matches).and_then(|()| run(&cli)).map_or_else(Failure::show, ExitCode::from);
+    let result = dash::check(&command, &matches).and_then(|()| run(&cli));
+    match result {
+        Ok(Exit::Done) => release_warnings(),
+        _ => release_all(),
+    }
+    let status = result.map_or_else(Failure::show, ExitCode::from);
     let Some(error) = crate::report::lost_output() else { return status };
     let lost =
         Failure::usage(format!("the command finished, but its output could not be written: {error}")).show();
@@ -182,7 +186,10 @@ fn run(cli: &Cli) -> Result<Exit, Failure> {
         }
         Command::Restore(args) => with_summary(&cli.common, "restore", |common| restore::run(common, args)),
         Command::Explain(args) => explain::run(&cli.common, args),
-        Command::Report(args) => report::run(args),
+        Command::Report(args) if args.is_of_cluster() => {
+            with_summary(&cli.common, "report", |common| report::run(common, args))
+        }
+        Command::Report(args) => report::run(&cli.common, args),
         Command::Apps(args) => with_summary(&cli.common, "apps", |common| apps::run(common, args)),
         Command::Lab(args) => lab::run(&cli.common, args),
         Command::Docs(args) => docs::run(args),

@@ -49,7 +49,7 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let reporter = prepared.reporter(common, "plan")?;
     let mut run = Run::gather(prepared.options(&reporter, None, skip), &prepared.desired)?;
     let how = Change::default();
-    let operator = Terminal { prepared: &prepared, reporter: &reporter, how: &how };
+    let operator = Terminal::new(common, &prepared, &reporter, &how, &run);
     operator.dry_run(&mut run, &prepared.converge())?;
     // A saved plan can only be applied with the certificates that it shows.
     operator.save_drafts(&run.plans(), if args.out.is_some() { Drafts::save } else { Drafts::save_new })?;

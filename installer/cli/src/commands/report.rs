@@ -1,34 +1,42 @@
-//! `report`: shows a past run as text or as an HTML page.
+//! `report`: shows a past run as text or as an HTML page, or the history of a cluster.
 
 use std::collections::BTreeMap;
+use std::time::Instant;
 
 use camino::Utf8PathBuf;
 
-use super::{Exit, Failure};
+use super::{Common, Exit, Failure};
 use crate::alike::Addresses;
 use crate::journal::{JournalError, Run, page};
-use crate::report::{eprintln, print, println, show_paragraphs, show_runs};
+use crate::line::{Answer, Summary};
+use crate::report::{eprintln, json_line, print, println, show_history, show_paragraphs, show_runs};
+use crate::support::host_args::HostArgs;
+use crate::support::hosts::Prepared;
 use crate::support::journals;
+use apps::history;
+use deploy::host::Connections;
 use model::diagnostic::{Explain as _, Explanation, elapsed, quantity};
 
 /// Arguments of `report`.
 #[derive(Debug, clap::Args)]
-#[command(after_long_help = "\
+#[command(
+    mut_arg("inventory", as_option),
+    after_long_help = "\
 Examples:
+  calico-mesos-install report --inventory inventory.toml
   calico-mesos-install report
   calico-mesos-install report last
   calico-mesos-install report last --html run.html
   calico-mesos-install report 20260601T120000Z-4711 --html run.html
 
-These commands record their runs: `plan`, `apply`, `reboot`, `reset`,
-`rollback`, `verify`, `backup`, `restore`, `apps launch`, `apps restart`,
-`apps recover`, `apps move` and `apps remove`. `status` and `validate --hosts`
-do not, because frequent monitoring runs would displace the others.
+Without --inventory, the runs are those of this machine: `plan`, `verify`,
+`backup`, and the commands that change hosts or applications.
 
 The last 50 runs are kept, plus ten earlier runs of `apply`, `reset` or
 `rollback`. They are stored in calico-mesos-install/runs under $XDG_STATE_HOME
 (default: ~/.local/state), and only you can read them. The HTML page is
-self-contained, so you can share it as a single file.")]
+self-contained, so you can share it as a single file."
+)]
 pub struct Args {
     /// The run to show: its name, `last`, or a file written by `--log-file`. If omitted, all runs are listed.
     #[arg(value_hint = clap::ValueHint::FilePath)]
@@ -36,9 +44,49 @@ pub struct Args {
     /// Write an HTML page about the run, with its topology, timeline, diffs and failures.
     #[arg(long, value_name = "FILE", requires = "run", value_hint = clap::ValueHint::FilePath)]
     html: Option<Utf8PathBuf>,
+    #[command(flatten)]
+    cluster: Option<HostArgs>,
 }
 
-pub(super) fn run(args: &Args) -> Result<Exit, Failure> {
+fn as_option(inventory: clap::Arg) -> clap::Arg {
+    let help = "List the runs that have changed this inventory's cluster, from any machine";
+    inventory.long("inventory").required(false).conflicts_with("run").help(help).long_help(None)
+}
+
+impl Args {
+    pub(super) fn is_of_cluster(&self) -> bool {
+        self.cluster.is_some()
+    }
+}
+
+fn of_cluster(common: &Common, args: &HostArgs) -> Result<Exit, Failure> {
+    let begun = Instant::now();
+    let prepared = Prepared::load_for_inspection(common, args)?;
+    let mut hosts =
+        Connections::new(Some(&prepared.hosts), &prepared.interrupts.cancel).with_forks(prepared.forks);
+    let keepers = match args.limit {
+        Some(_) => prepared.selected.iter().cloned().collect(),
+        None => history::keepers(&prepared.cluster),
+    };
+    let (entries, errors) = history::read(&mut hosts, &keepers);
+    if errors.len() == keepers.len() {
+        let why = Explanation::all(errors).unwrap_or_else(|| "the inventory has no master or agent".into());
+        return Err(Failure::new(Exit::HostFailed, why));
+    }
+    errors.iter().for_each(|why| eprintln!("warning: cannot read the history on {}", why.headline()));
+    if common.json {
+        entries.iter().for_each(|entry| json_line(Answer::History(entry)));
+        json_line(&Summary::without_hosts("report", begun));
+    } else {
+        print!("{}", show_history(&entries));
+    }
+    Ok(Exit::Done)
+}
+
+pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
+    if let Some(hosts) = &args.cluster {
+        return of_cluster(common, hosts);
+    }
     let Some(name) = &args.run else {
         let mut runs = Vec::new();
         for file in journals::all().iter().rev() {

@@ -3,16 +3,22 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use camino::Utf8PathBuf;
+use jiff::Timestamp;
+
 use super::{Common, Exit, Failure};
 use crate::line::Summary;
 use crate::report::{
-    Format, HostStatus, count_services, json_line, print, show_findings, show_paragraphs, show_problems,
-    show_services, show_summary_as,
+    Format, HostStatus, Metrics, count_services, held, json_line, print, release_warnings, show_findings,
+    show_paragraphs, show_problems, show_services, show_summary_as,
 };
 use crate::support::finish;
 use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
+use crate::support::load::check_output;
 use crate::support::strict::StrictArgs;
+use apps::inspect::usage::Usage;
+use apps::view::View;
 use config::resolve::Cluster;
 use deploy::event::{Event, HostReport, Outcome, Service, Totals};
 use deploy::host::{relevant_lines, until_last_failure};
@@ -34,38 +40,72 @@ pub struct Args {
     hosts: HostArgs,
     #[command(flatten)]
     strict: StrictArgs,
+    /// Also write the checks, the restarts and the figures of `apps top` to this file, for node_exporter's textfile collector.
+    #[arg(long, value_name = "FILE", value_hint = clap::ValueHint::FilePath)]
+    prometheus: Option<Utf8PathBuf>,
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let begun = Instant::now();
     let prepared = Prepared::load_for_inspection(common, &args.hosts)?;
     args.strict.validate(&prepared.cluster.roles)?;
+    check_output(&args.hosts.inventory, "--prometheus", args.prometheus.as_deref())?;
     let reporter = common.reporter()?;
     let mut run = prepared.gather_facts(&reporter)?;
     let mut status = ClusterStatus::of(&prepared, &mut run)?;
     args.strict.raise(&mut status.findings);
     args.strict.raise(&mut status.of_applications);
+    let measured = args.prometheus.as_ref().map(|_| measure(&prepared, &mut run)).transpose()?.flatten();
     drop(run);
     let format = reporter.finish();
+    let is_quiet = held::is_holding();
+    release_warnings();
     if format == Format::Json {
         status.events(&args.strict).for_each(|event| json_line(&event));
+    } else if is_quiet {
+        print!("{}", status.problems(&prepared, &args.strict));
     } else {
         print!("{}", status.text(&prepared, common.verbose > 0));
     }
     let totals = Totals::count(status.reports(&args.strict).map(|report| report.outcome));
     let rejected = status.findings.iter().filter(|it| args.strict.rejects(it)).count();
-    let (hosts, failed) = (status.hosts, status.of_applications.iter().filter(|it| it.fails()).count());
+    let (hosts, failed) = (&status.hosts, status.of_applications.iter().filter(|it| it.fails()).count());
+    let exit = finish::exit(&prepared, totals.all_well() && failed + rejected == 0);
+    if let Some(file) = &args.prometheus {
+        let mut metrics = Metrics::new(&prepared.cluster.name, Timestamp::now(), exit == Exit::Done);
+        metrics.add_hosts(hosts);
+        metrics.add_problems(status.findings.iter().chain(&status.of_applications));
+        if let Some((view, usage)) = &measured {
+            metrics.add_apps(view);
+            metrics.add_usage(usage);
+        }
+        // node_exporter runs as another user.
+        local::replace(file, metrics.to_string().as_bytes(), 0o644).map_err(Failure::usage)?;
+    }
     let drift = |status: &Result<HostStatus, Explanation>| status.as_ref().ok()?.drift.as_ref().ok().copied();
     let changes = hosts.iter().filter_map(|(_, status)| drift(status)).sum();
     let summary = Summary::new("status", totals, changes, begun);
-    let mut text = count_services(&hosts, changes);
+    let mut text = count_services(hosts, changes);
     for (count, what) in [(failed, "task problem"), (rejected, "failed check")] {
         if count > 0 {
             text.push_str(&format!(", {}", quantity(count, what)));
         }
     }
-    show_summary_as(format, &summary, &text);
-    Ok(finish::exit(&prepared, totals.all_well() && failed + rejected == 0))
+    if !is_quiet || exit != Exit::Done {
+        show_summary_as(format, &summary, &text);
+    }
+    Ok(exit)
+}
+
+/// The applications and the use of resources; `None` if Marathon does not respond.
+fn measure(prepared: &Prepared, run: &mut Run<'_>) -> Result<Option<(View, Usage)>, Failure> {
+    let Some(mut view) = run.view()? else { return Ok(None) };
+    let masters = Vec::from_iter(prepared.cluster.running("mesos-master").map(|host| host.name.clone()));
+    let mut ignore = |_: apps::Event<'_>| {};
+    let mut hosts = run.connections(Vec::new(), &mut ignore);
+    view.probe_agents(&mut hosts, &masters, |_| true);
+    let usage = Usage::measure(&mut hosts, &view, &prepared.agents());
+    Ok(Some((view, usage)))
 }
 
 /// The data that `status` shows: the services of all hosts, and the problems of the cluster.
@@ -113,6 +153,14 @@ impl ClusterStatus {
         let changes = self.changes.iter().map(|(host, text)| (host.as_str(), text.as_str()));
         let changes = show_paragraphs(changes, &address_of);
         [table, self.notes.concat(), problems, changes, show_findings(&findings, &address_of)].concat()
+    }
+
+    /// Formats only the problems, apart from the warnings that `--except` exempts.
+    fn problems(&self, prepared: &Prepared, strict: &StrictArgs) -> String {
+        let address_of = |host: &str| prepared.address_of(host);
+        let mut findings = [&*self.findings, &self.of_applications].concat();
+        findings.retain(|finding| finding.fails() || !finding.ok && !strict.exempts(finding));
+        show_problems(&self.hosts, false, &address_of) + &show_findings(&findings, &address_of)
     }
 
     fn reports(&self, strict: &StrictArgs) -> impl Iterator<Item = HostReport> {

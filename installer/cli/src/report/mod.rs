@@ -4,30 +4,37 @@ mod bars;
 mod checks;
 mod ending;
 mod findings;
+pub(crate) mod held;
+mod history;
 mod json;
 mod junit;
 mod lines;
 mod log;
 mod plan;
 mod progress;
+mod prometheus;
 mod screen;
 mod steps;
 mod table;
 mod takeover;
 mod transfers;
+mod usage;
 mod wrap;
 
 pub use bars::Bars;
 pub use checks::{show_checks, show_verdict};
 pub use ending::{count_checks, count_services, show_addresses};
 pub use findings::show_findings;
+pub(crate) use history::show_history;
 pub use junit::junit;
 pub use log::Log;
-pub use plan::{show_brief_plan, show_plan};
+pub use plan::{NewFiles, show_brief_plan, show_installations, show_plan};
+pub(crate) use prometheus::Metrics;
 pub use screen::screen;
 pub(crate) use screen::{
-    Paint, Stdout, divert_output, eprint, eprintln, indented, lost_output, on_terminal, own, plain, print,
-    print_stderr, println, show, show_raw, show_verbatim,
+    Paint, Stderr, Stdout, divert_output, eprint, eprintln, indented, is_output_closed, lost_output,
+    on_terminal, own, plain, print, print_stderr, println, release_all, release_warnings, show, show_raw,
+    show_verbatim,
 };
 pub use table::{
     Changes, HostStatus, show_apps, show_earlier_runs, show_grid, show_hosts, show_paragraphs, show_problems,
@@ -35,6 +42,7 @@ pub use table::{
 };
 pub use takeover::show_takeover;
 pub use transfers::Transfers;
+pub(crate) use usage::show_usage;
 
 use std::io::IsTerminal as _;
 use std::sync::mpsc::RecvTimeoutError;
@@ -64,7 +72,7 @@ impl Format {
     pub fn detect(json: bool) -> Self {
         match json {
             true => Self::Json,
-            false if std::io::stderr().is_terminal() => Self::Terminal,
+            false if std::io::stderr().is_terminal() && !held::is_holding() => Self::Terminal,
             false => Self::Lines,
         }
     }

@@ -6,6 +6,8 @@ use std::fmt::Write as _;
 use super::screen::{Paint as _, indented};
 use crate::alike::{AddressOf, Alike, groups, names};
 
+use config::desired::DesiredHost;
+use model::RoleName;
 use model::diagnostic::{commas, quantity};
 use planner::plan::{Action, HostPlan, PackageChange, Sign, Step};
 
@@ -13,9 +15,16 @@ use planner::plan::{Action, HostPlan, PackageChange, Sign, Step};
 /// changes such as file writes are only counted.
 const LISTED: usize = 12;
 
+/// Whether a plan shows the contents of the files that it creates.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NewFiles {
+    Named,
+    Shown,
+}
+
 /// Formats the plans. Hosts without changes are omitted. Hosts whose plans differ only in their own names and addresses
 /// are grouped, and the first host's plan is shown.
-pub fn show_plan(plans: &[&HostPlan], address_of: AddressOf<'_>) -> String {
+pub fn show_plan(plans: &[&HostPlan], new_files: NewFiles, address_of: AddressOf<'_>) -> String {
     let mut text = String::new();
     let plans = plans.iter().filter(|plan| !plan.steps.is_empty());
     let plans = plans.map(|plan| (plan.host.as_str(), *plan, plan.steps.iter().map(described).collect()));
@@ -25,6 +34,7 @@ pub fn show_plan(plans: &[&HostPlan], address_of: AddressOf<'_>) -> String {
             let action = step.action.kind();
             text.push_str(&line(step));
             match action.diff() {
+                Some(_) if step.creates_file() && new_files == NewFiles::Named => {}
                 Some(diff) => text.push_str(&coloured(diff)),
                 None if action.keeps_backup() => {
                     let _ = writeln!(text, "      a backup of the current file is kept");
@@ -44,6 +54,35 @@ pub fn show_brief_plan(plans: &[&HostPlan], address_of: AddressOf<'_>) -> String
         plans.iter().map(|plan| (plan.host.as_str(), brief(plan))).filter(|(_, lines)| !lines.is_empty());
     let alike = groups(plans.map(|(host, lines)| (host, lines.concat(), lines)), address_of);
     alike.into_iter().map(|group| format!("{}\n{}\n", names(group.hosts).bold(), group.first)).collect()
+}
+
+/// Formats the plans of new hosts in brief, with what each role installs. Hosts with the same roles share an entry.
+pub fn show_installations(plans: &[(&HostPlan, &DesiredHost)], address_of: AddressOf<'_>) -> String {
+    let texts = plans.iter().map(|(plan, desired)| {
+        let lines = [brief(plan), by_role(desired)].concat();
+        (plan.host.as_str(), lines.concat(), lines)
+    });
+    groups(texts, address_of)
+        .into_iter()
+        .map(|group| format!("{}\n{}\n", names(group.hosts).bold(), group.first))
+        .collect()
+}
+
+fn by_role(desired: &DesiredHost) -> Vec<String> {
+    let line = |role: &RoleName| {
+        let packages = desired
+            .packages
+            .iter()
+            .filter(|package| package.roles.first() == Some(role) && !package.optional);
+        let files = desired.files.values().filter(|file| file.roles.first() == Some(role)).count();
+        let units = desired.units.iter().filter(|unit| unit.role == *role);
+        let parts = packages
+            .map(|package| format!("package {}", package.name))
+            .chain(units.map(|unit| unit.name.to_string()));
+        let parts = commas(parts.chain((files > 0).then(|| quantity(files, "file"))));
+        (!parts.is_empty()).then(|| format!("    role {role}: {parts}\n"))
+    };
+    desired.roles.iter().filter_map(line).collect()
 }
 
 fn brief(plan: &HostPlan) -> Vec<String> {
@@ -175,7 +214,7 @@ mod tests {
             "action": "set", "unit": "a.service", "setting": "s", "to": "none", "deletes": deletes, "reason": "why"
         }));
         let plan: HostPlan = serde_json::from_value(json!({ "host": "a", "steps": steps })).unwrap();
-        for text in [show_plan(&[&plan], &|_| None), show_brief_plan(&[&plan], &|_| None)] {
+        for text in [show_plan(&[&plan], NewFiles::Named, &|_| None), show_brief_plan(&[&plan], &|_| None)] {
             let expected = "\n  - delete Calico's records of b: 2 endpoints, 1 address block\n";
             assert!(plain(&text).contains(expected), "{text}");
         }

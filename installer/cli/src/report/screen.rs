@@ -8,9 +8,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{LazyLock, OnceLock};
 
 use anstream::{AutoStream, ColorChoice};
-use rustix::event::{PollFd, PollFlags, poll};
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
 
+use super::held;
 use super::wrap::fitted;
 use crate::escape::escape;
 
@@ -91,6 +92,9 @@ pub(crate) fn indented(text: &str, columns: usize) -> String {
 
 /// Prints on standard output: wrapped for a terminal, without colours otherwise. See [`print!`](crate::report::print).
 pub(crate) fn show(text: &str) {
+    if held::keeps(show, text) {
+        return;
+    }
     if IS_DIVERTED.load(Ordering::SeqCst) {
         return print_stderr(text);
     }
@@ -100,7 +104,19 @@ pub(crate) fn show(text: &str) {
 /// Prints `text`, such as a file's content or a shell command, on standard output. Long lines are not wrapped, so that
 /// the text can be copied from a terminal.
 pub(crate) fn show_verbatim(text: &str) {
-    show_raw(&plain(text));
+    if !held::keeps(show_verbatim, text) {
+        show_raw(&plain(text));
+    }
+}
+
+/// Prints all output that was [held](held::hold).
+pub(crate) fn release_all() {
+    held::release(|_| true);
+}
+
+/// Prints the warnings among the output that was [held](held::hold), and discards the rest.
+pub(crate) fn release_warnings() {
+    held::release(|text| ["warning:", "! "].iter().any(|start| plain(text).starts_with(start)));
 }
 
 /// Prints `text` on standard output without escaping it. A write error is only stored for [`lost_output`], so that it
@@ -138,6 +154,27 @@ impl std::io::Write for Stdout {
     }
 }
 
+/// Standard error, for data.
+pub(crate) struct Stderr;
+
+impl std::io::Write for Stderr {
+    fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+        write(std::io::stderr().lock(), bytes)?;
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        Ok(())
+    }
+}
+
+/// Whether standard output is a pipe without a reader, as after `| head`.
+pub(crate) fn is_output_closed() -> bool {
+    let output = std::io::stdout();
+    poll(&mut [PollFd::new(&output, PollFlags::empty())], Some(&Timespec::default()))
+        .is_ok_and(|ready| ready > 0)
+}
+
 /// The first failure to write on standard output.
 static LOST: OnceLock<Errno> = OnceLock::new();
 
@@ -148,7 +185,9 @@ pub(crate) fn lost_output() -> Option<Error> {
 
 /// Prints `text` on standard error. A write error is ignored, because there is nowhere to report it.
 pub(crate) fn print_stderr(text: &str) {
-    let _ = write(std::io::stderr().lock(), on_terminal(text).as_bytes());
+    if !held::keeps(print_stderr, text) {
+        let _ = write(std::io::stderr().lock(), on_terminal(text).as_bytes());
+    }
 }
 
 fn write(stream: impl AsFd, mut rest: &[u8]) -> Result<(), Errno> {

@@ -105,11 +105,18 @@ pub fn show_earlier_runs(runs: &[EarlierRun]) -> String {
             EarlierRun { name, .. } => name.to_string(),
         };
         let changed = run.packages.iter().filter(|it| latest.insert(it.split(' ').next(), *it) != Some(it));
-        table.add_row([name, names(run.hosts.iter().map(HostName::as_str)), commas(changed)]);
+        let hosts = shortened(names(run.hosts.iter().map(HostName::as_str)), 28);
+        table.add_row([name, hosts, packages(&Vec::from_iter(changed))]);
     }
     let closed =
         |run: &EarlierRun| Some(format!("cannot roll back to {}: {}\n", run.name, run.cause.as_ref()?));
     format!("{table}\n{}", runs.iter().filter_map(closed).collect::<String>())
+}
+
+/// Lists packages, or counts them if the row would be wider than 120 columns.
+fn packages(changed: &[&String]) -> String {
+    let all = commas(changed);
+    if all.chars().count() <= 46 { all } else { quantity(changed.len(), "package") }
 }
 
 /// The status of one host.
@@ -224,7 +231,7 @@ pub fn show_apps(view: &View) -> String {
     if view.apps.is_empty() {
         return "There are no applications.\n".to_owned();
     }
-    let mut table = table(["app", "tasks", "running", "state"]);
+    let mut table = table(["app", "tasks", "running", "restarts", "state"]);
     let mut causes = String::new();
     for app in &view.apps {
         let (condition, cause) = view.condition(app);
@@ -235,7 +242,9 @@ pub fn show_apps(view: &View) -> String {
         };
         let AppState { id, instances, running, .. } = app.into();
         causes.extend(cause.map(|cause| format!("{id}: {cause}\n")));
-        table.add_row([id, instances.to_string(), running.to_string(), state]);
+        let restarts =
+            view.master.as_ref().map_or_else(|| "?".to_owned(), |_| view.restarts(&id).count().to_string());
+        table.add_row([id, instances.to_string(), running.to_string(), restarts, state]);
     }
     format!("{table}\n{causes}")
 }

@@ -1,26 +1,28 @@
 //! The code that all host-changing commands share: executing a run, with plan output and confirmation prompts.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal as _;
 use std::time::Instant;
 
 use config::drafts::{Drafts, SaveError};
 
+use super::history::{History, recorded};
 use super::hosts::Prepared;
 use super::saved_plan::{self, SavedPlan};
 use super::{Common, Exit, Failure, finish, lock_owner, refusal};
 use crate::alike::AddressOf;
 use crate::report::{
-    Changes, Format, Paint as _, Reporter, eprint, print, show_brief_plan, show_findings, show_plan,
-    show_takeover,
+    Changes, Format, NewFiles, Paint as _, Reporter, eprint, print, show_brief_plan, show_findings,
+    show_installations, show_plan, show_takeover,
 };
 use deploy::event::Event;
 use deploy::mission::Mission;
 use deploy::run::{Operator, Run, Stopped};
 use facts::finding::{Finding, Level};
+use model::HostName;
 use model::diagnostic::{Explanation, quantity};
 use planner::overview::Overview;
-use planner::plan::{self, HostPlan};
+use planner::plan::{self, Action, HostPlan, Step};
 
 /// The options of a command that changes hosts.
 #[derive(Default)]
@@ -46,6 +48,16 @@ pub(crate) fn change<M: Mission>(
     how: &Change<'_>,
     mission: impl FnOnce(&mut Run<'_>) -> Result<M, Failure>,
 ) -> Result<Exit, Failure> {
+    recorded(prepared, how.command, true, |history| change_with(common, prepared, how, history, mission))
+}
+
+fn change_with<M: Mission>(
+    common: &Common,
+    prepared: &Prepared,
+    how: &Change<'_>,
+    history: &History,
+    mission: impl FnOnce(&mut Run<'_>) -> Result<M, Failure>,
+) -> Result<Exit, Failure> {
     let begun = Instant::now();
     let command = format!("{}{}", how.command, if how.dry_run { " --dry-run" } else { "" });
     let reporter = prepared.reporter(common, &command)?;
@@ -53,7 +65,9 @@ pub(crate) fn change<M: Mission>(
     let options = prepared.options(&reporter, holder.as_deref(), how.skip.clone());
     let mut run = Run::gather(options, &prepared.desired)?;
     let mission = mission(&mut run)?;
-    let operator = Terminal { prepared, reporter: &reporter, how };
+    history.skip_unreachable(&run);
+    let operator =
+        Terminal { history: Some(history), ..Terminal::new(common, prepared, &reporter, how, &run) };
     let mut is_incomplete = false;
     let changes = if how.dry_run {
         operator.dry_run(&mut run, &mission)?;
@@ -70,6 +84,10 @@ pub(crate) fn change<M: Mission>(
     reports.retain(|report| {
         !prepared.bystanders.contains(&report.name) || is_incomplete && report.error.is_some()
     });
+    if !how.dry_run {
+        history
+            .add(&Vec::from_iter(reports.iter().filter(|it| it.changes > 0).map(|it| it.name.as_str())), &[]);
+    }
     // Closing the connections releases the hosts' locks.
     drop(run);
     Ok(finish::finish(&command, reporter, prepared, &reports, changes, begun))
@@ -77,23 +95,55 @@ pub(crate) fn change<M: Mission>(
 
 /// The [`Operator`] implementation for the command line, for both interactive and scripted use.
 pub(crate) struct Terminal<'a> {
-    pub(crate) prepared: &'a Prepared,
-    pub(crate) reporter: &'a Reporter,
-    pub(crate) how: &'a Change<'a>,
+    prepared: &'a Prepared,
+    reporter: &'a Reporter,
+    how: &'a Change<'a>,
+    history: Option<&'a History>,
+    is_verbose: bool,
+    /// The hosts on which the tool has installed nothing yet.
+    new_hosts: BTreeSet<HostName>,
 }
 
-impl Terminal<'_> {
+impl<'a> Terminal<'a> {
+    pub(crate) fn new(
+        common: &Common,
+        prepared: &'a Prepared,
+        reporter: &'a Reporter,
+        how: &'a Change<'a>,
+        run: &Run<'_>,
+    ) -> Self {
+        let new_hosts =
+            run.hosts.iter().filter(|host| host.facts().is_some_and(|facts| facts.receipt.is_none()));
+        let new_hosts = new_hosts.map(|host| host.name().clone()).collect();
+        Self { prepared, reporter, how, history: None, is_verbose: common.verbose > 0, new_hosts }
+    }
+
+    /// Formats the plans in full. Without `-v`, those that only add to a new host are summarized.
+    fn full_plans(&self, plans: &[&HostPlan], address_of: AddressOf<'_>) -> String {
+        if self.is_verbose {
+            return show_plan(plans, NewFiles::Shown, address_of);
+        }
+        let desired = BTreeMap::from_iter(self.prepared.desired.iter().map(|host| (&host.host, &**host)));
+        let (new, others): (Vec<&HostPlan>, Vec<&HostPlan>) =
+            plans.iter().partition(|plan| self.new_hosts.contains(&plan.host) && is_installation(plan));
+        let new = Vec::from_iter(new.into_iter().filter_map(|plan| Some((plan, *desired.get(&plan.host)?))));
+        let creates = plans.iter().flat_map(|plan| &plan.steps).any(Step::creates_file);
+        let hint = if creates { "-v shows every step, and the contents of new files.\n\n" } else { "" };
+        [&show_installations(&new, address_of), &show_plan(&others, NewFiles::Named, address_of), hint]
+            .concat()
+    }
+
     /// Shows what an operation, such as an apply or a reset, would change. Nothing is changed.
     pub(crate) fn dry_run(&self, run: &mut Run<'_>, mission: &dyn Mission) -> Result<(), Failure> {
         run.dry_run(mission, self).map_err(|error| refusal::of_run(error.into(), run))?;
         self.show_drafts(&run.plans());
-        self.show(show_plan, &run.plans());
+        self.show(|plans, address_of| self.full_plans(plans, address_of), &run.plans());
         Ok(())
     }
 
     /// Prints the hosts' plans, formatted by `text`. Prints nothing with `--json`, because the plans were already
     /// output as events.
-    fn show(&self, text: fn(&[&HostPlan], AddressOf<'_>) -> String, plans: &[&HostPlan]) {
+    fn show(&self, text: impl Fn(&[&HostPlan], AddressOf<'_>) -> String, plans: &[&HostPlan]) {
         if self.reporter.format() != Format::Json {
             self.reporter.flush();
             print!("{}", text(plans, &|host| self.prepared.address_of(host)));
@@ -132,12 +182,23 @@ impl Terminal<'_> {
     /// Saves what this machine must know before the plans are executed.
     fn save_before_execution(&self, plans: &[&HostPlan]) -> Result<(), Failure> {
         self.save_drafts(plans, Drafts::save)?;
+        let changed =
+            Vec::from_iter(plans.iter().filter(|plan| plan.changes() > 0).map(|plan| plan.host.as_str()));
+        self.history.iter().for_each(|history| history.add(&changed, &[]));
         let cluster = &self.prepared.cluster;
         if plans.iter().any(|plan| plan::writes_revocation_list(plan, cluster)) {
             cluster.drafts.confirm_revocations();
         }
         Ok(())
     }
+}
+
+/// Whether a plan creates files, and replaces none.
+fn is_installation(plan: &HostPlan) -> bool {
+    plan.steps.iter().any(Step::creates_file)
+        && plan.steps.iter().all(|step| {
+            step.creates_file() || !matches!(step.action, Action::WriteFile(_) | Action::RemoveFile(_))
+        })
 }
 
 impl Operator for Terminal<'_> {
@@ -167,7 +228,7 @@ impl Operator for Terminal<'_> {
             self.show(show_brief_plan, plans);
             return self.save_before_execution(plans);
         }
-        self.show(show_plan, plans);
+        self.show(|plans, address_of| self.full_plans(plans, address_of), plans);
         let hosts = plans.iter().filter(|plan| plan.changes() > 0).count();
         self.confirm(&format!("{} on {}. Continue?", quantity(changes, "change"), quantity(hosts, "host")))?;
         self.save_before_execution(plans)

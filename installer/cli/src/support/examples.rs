@@ -95,7 +95,8 @@ Examples:
 pub(crate) const STATUS: &str = "\
 Examples:
   calico-mesos-install status inventory.toml
-  calico-mesos-install status inventory.toml --limit @master --json";
+  calico-mesos-install status inventory.toml --limit @master --json
+  calico-mesos-install status inventory.toml --quiet --prometheus cluster.prom";
 
 pub(crate) const LOGS: &str = "\
 Examples:
@@ -147,6 +148,28 @@ pub(crate) const APPS_LOGS: &str = "\
 Examples:
   calico-mesos-install apps logs inventory.toml /shop/web
   calico-mesos-install apps logs inventory.toml /shop/web --task 5f1b -n 200 -f";
+
+pub(crate) const APPS_TOP: &str = "\
+Examples:
+  calico-mesos-install apps top inventory.toml";
+
+pub(crate) const APPS_EXEC: &str = "\
+Examples:
+  calico-mesos-install apps exec inventory.toml /shop/web
+  calico-mesos-install apps exec inventory.toml /shop/db -- pg_dumpall > db.sql";
+
+pub(crate) const APPS_RUN: &str = "\
+Examples:
+  calico-mesos-install apps run inventory.toml /shop/web -- ./manage.py migrate";
+
+pub(crate) const APPS_SCALE: &str = "\
+Examples:
+  calico-mesos-install apps scale inventory.toml /shop/web 4";
+
+pub(crate) const APPS_ROLLBACK: &str = "\
+Examples:
+  calico-mesos-install apps rollback inventory.toml /shop/web
+  calico-mesos-install apps rollback inventory.toml /shop/web --list";
 
 pub(crate) const APPS_RESTART: &str = "\
 Examples:

@@ -16,7 +16,7 @@ pub enum Exit {
     HostFailed = 1,
     /// A usage or inventory error, or a missing input.
     Usage = 2,
-    /// Changes are pending (`plan --detailed-exitcode`).
+    /// Changes are pending (`--detailed-exitcode`).
     ChangesPending = 3,
     /// The run was refused before any change: a check failed, the operator declined, or the saved plan is out of date.
     Refused = 4,
@@ -42,7 +42,7 @@ impl Exit {
             Self::Done => "success",
             Self::HostFailed => "at least one host failed",
             Self::Usage => "usage error, inventory error, or missing input",
-            Self::ChangesPending => "changes pending (plan --detailed-exitcode)",
+            Self::ChangesPending => "changes pending (--detailed-exitcode)",
             Self::Refused => "refused before anything was changed",
             Self::Locked => "another run holds the lock",
             Self::Interrupted => "interrupted",

@@ -1,8 +1,11 @@
 //! The options of all commands that contact hosts.
 
+use std::time::Duration;
+
 use camino::Utf8PathBuf;
 
 use config::inventory::Rollout;
+use model::diagnostic::parse_duration;
 
 /// The heading under which `--help` lists the options of `HostArgs`.
 const HEADING: &str = "Host options";
@@ -39,4 +42,10 @@ pub(crate) struct HostArgs {
     /// CALICO_MESOS_INSTALL_SSH_PASSWORD.
     #[arg(short = 'k', long, help_heading = HEADING)]
     pub ask_password: bool,
+    /// If another run holds the hosts' locks, wait up to this long for it, for example 30m.
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration, help_heading = HEADING)]
+    pub wait_for_lock: Option<Duration>,
+    /// Print only warnings, unless the exit status is not 0.
+    #[arg(short, long, help_heading = HEADING)]
+    pub quiet: bool,
 }

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use camino::Utf8PathBuf;
 
@@ -10,11 +11,11 @@ use super::host_args::HostArgs;
 use super::interrupt::Interrupts;
 use super::{Common, Failure, journals, load};
 use crate::alike::Addresses;
-use crate::report::{Paint as _, Reporter, eprintln};
+use crate::report::{Paint as _, Reporter, eprintln, held};
 use config::desired::DesiredHost;
 use config::inventory::{Inventory, Selector, Tls};
 use config::render;
-use config::resolve::{Cluster, Ensembles};
+use config::resolve::{Cluster, ClusterHost, Ensembles};
 use deploy::event::{Event, RunBegun, RunHost};
 use deploy::host::RemoteHosts;
 use deploy::mission::Converge;
@@ -35,6 +36,8 @@ pub(crate) struct Prepared {
     pub(crate) installed: OnceLock<Cluster>,
     /// The desired states of the selected hosts.
     pub(crate) desired: Vec<Arc<DesiredHost>>,
+    /// The hosts in `desired` when the inventory was loaded. A command may remove those that it needs only later.
+    pub(crate) selected: BTreeSet<HostName>,
     /// The hosts that are in `desired` although `--limit` excludes them. Each runs a member of an ensemble that also
     /// runs on a selected host. These hosts are only queried for the state of that service.
     pub(crate) bystanders: BTreeSet<HostName>,
@@ -44,11 +47,12 @@ pub(crate) struct Prepared {
     pub(crate) forks: usize,
     /// The run's unique name. It names the run's journal file on this machine, and the run's file backups on the hosts.
     pub(crate) run: String,
-    inventory_path: Utf8PathBuf,
+    pub(crate) inventory_path: Utf8PathBuf,
     pub(crate) interrupts: Interrupts,
     adopt: bool,
+    lock_timeout: Duration,
     assumes_keys: bool,
-    hosts: RemoteHosts<SshConnector>,
+    pub(crate) hosts: RemoteHosts<SshConnector>,
 }
 
 impl Prepared {
@@ -88,6 +92,9 @@ impl Prepared {
         args: &HostArgs,
         with_quorums: bool,
     ) -> Result<(Self, Option<Failure>), Failure> {
+        if args.quiet && !common.json {
+            held::hold();
+        }
         let load::Loaded { inventory, cluster, hosts: mut desired, templates } = loaded;
         let mut bystanders = BTreeSet::new();
         if let Some(limit) = &args.limit {
@@ -130,6 +137,7 @@ impl Prepared {
             inventory,
             cluster,
             installed: OnceLock::new(),
+            selected: desired.iter().map(|host| host.host.clone()).collect(),
             desired,
             bystanders,
             render,
@@ -139,6 +147,7 @@ impl Prepared {
             inventory_path: args.inventory.clone(),
             interrupts,
             adopt: args.adopt,
+            lock_timeout: args.wait_for_lock.unwrap_or_default(),
             assumes_keys: common.assumed.get().is_some(),
             hosts,
         };
@@ -189,6 +198,7 @@ impl Prepared {
             connect: &self.hosts,
             name: &self.run,
             lock,
+            lock_timeout: self.lock_timeout,
             forks: self.forks,
             // `--skip-check ownership` has the same effect as `--adopt`: the run takes over hosts that were installed
             // for another cluster or under another name.
@@ -222,6 +232,11 @@ impl Prepared {
             "Restore the directory from a backup, or get it from another operator. This command does not \
              need the CA's key.",
         )))
+    }
+
+    /// The selected hosts that run an agent.
+    pub(crate) fn agents(&self) -> Vec<&ClusterHost> {
+        self.cluster.running("mesos-agent").filter(|host| self.selected.contains(&host.name)).collect()
     }
 
     pub(crate) fn address_of(&self, host: &str) -> Option<Addresses> {

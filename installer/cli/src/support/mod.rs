@@ -14,6 +14,7 @@ pub(crate) mod examples;
 mod exit;
 pub(crate) mod finish;
 pub(crate) mod help;
+pub(crate) mod history;
 pub(crate) mod host_args;
 pub(crate) mod hosts;
 pub(crate) mod interrupt;
@@ -27,6 +28,7 @@ pub(crate) mod selection;
 pub(crate) mod source_args;
 pub(crate) mod ssh;
 pub(crate) mod strict;
+pub(crate) mod terminal;
 pub(crate) mod tunnel;
 pub(crate) mod volumes;
 
@@ -38,7 +40,7 @@ use camino::Utf8PathBuf;
 use clap::ValueHint;
 use secrecy::SecretString;
 
-use crate::report::{Format, Log, Reporter, eprint};
+use crate::report::{Format, Log, Reporter, eprint, release_all};
 use model::diagnostic::Explanation;
 
 /// Options of all commands.
@@ -112,11 +114,20 @@ impl Common {
 
 /// Returns the text that identifies this run as the holder of the host locks: `user@machine, process 1234, since …`.
 pub(crate) fn lock_owner() -> String {
-    let user =
-        std::env::var("USER").or_else(|_| std::env::var("LOGNAME")).unwrap_or_else(|_| "unknown".to_owned());
-    let machine = rustix::system::uname().nodename().to_string_lossy().into_owned();
     let since = jiff::ZonedDateTime::now().strftime("%Y-%m-%d %H:%M:%S %Z").to_string();
-    format!("{user}@{machine}, process {}, since {since}", std::process::id())
+    format!("{}, process {}, since {since}", operator(), std::process::id())
+}
+
+/// Returns `user@machine`. In a CI job, the user is whoever started it.
+pub(crate) fn operator() -> String {
+    let user = ["GITHUB_ACTOR", "GITLAB_USER_LOGIN", "USER", "LOGNAME"]
+        .into_iter()
+        .find_map(|name| std::env::var(name).ok());
+    format!(
+        "{}@{}",
+        user.as_deref().unwrap_or("unknown"),
+        rustix::system::uname().nodename().to_string_lossy()
+    )
 }
 
 /// Whether this is a CI job. GitHub, GitLab, Jenkins and most other systems set the variable.
@@ -126,6 +137,7 @@ pub(crate) fn is_in_ci() -> bool {
 
 /// Asks a question on the terminal; `y` and `yes` mean yes.
 pub(crate) fn ask(question: &str) -> Result<bool, Failure> {
+    release_all();
     eprint!("{question} [y/N] ");
     let mut answer = String::new();
     std::io::stdin().read_line(&mut answer).map_err(Failure::usage)?;

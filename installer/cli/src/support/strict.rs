@@ -26,7 +26,11 @@ impl StrictArgs {
 
     /// Whether the finding is a problem that `--strict` does not tolerate.
     pub(crate) fn rejects(&self, finding: &Finding) -> bool {
-        self.strict && !finding.ok && !self.except.contains(&finding.name)
+        self.strict && !finding.ok && !self.exempts(finding)
+    }
+
+    pub(crate) fn exempts(&self, finding: &Finding) -> bool {
+        self.except.contains(&finding.name)
     }
 
     /// Turns the rejected warnings into failures.

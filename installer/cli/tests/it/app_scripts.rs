@@ -4,7 +4,7 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
-use apps::logs::{self, Reader};
+use apps::inspect::logs::{self, Reader};
 use apps::view::App;
 use apps::volumes::{Directory, Holder};
 use facts::{Answer, Question};

@@ -12,11 +12,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use apps::api::{AppState, Call, Info};
-use apps::logs;
+use apps::inspect::logs;
 use apps::view::App;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use calico_mesos_install::journal::{Run, page};
-use calico_mesos_install::report::{screen, show_findings, show_plan};
+use calico_mesos_install::report::{NewFiles, screen, show_findings, show_plan};
 use config::inventory::{Parsed, PathBase};
 use config::receipt::Receipt;
 use config::resolve::Resolved;
@@ -145,7 +145,7 @@ fn conclude(
     let input = Input { cluster, hosts: vec![subject], missing: Vec::new() };
     let findings = checks::run(&input, checks::Command::Apply, &BTreeSet::new());
     screen(&show_findings(&findings, &|_| None));
-    plan.iter().for_each(|plan| drop(screen(&show_plan(&[plan], &|_| None))));
+    plan.iter().for_each(|plan| drop(screen(&show_plan(&[plan], NewFiles::Shown, &|_| None))));
 }
 
 /// The answers of services, programs and resolvers, and the conclusions from them.

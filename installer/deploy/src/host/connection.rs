@@ -101,7 +101,8 @@ impl<'a> Connection<'a> {
         self.session.take_if(|_| self.holder.is_none());
     }
 
-    fn session(&mut self) -> Result<&mut dyn Session, TransportError> {
+    /// The current session, for a command that must not be repeated.
+    pub(super) fn session(&mut self) -> Result<&mut dyn Session, TransportError> {
         let session = self.session.take().map_or_else(|| (self.again)(Attempts::Several), Ok)?;
         Ok(&mut **self.session.insert(session))
     }

@@ -9,10 +9,15 @@ use facts::{Answer, Question};
 use model::HostName;
 use model::diagnostic::{Explain as _, Explanation};
 use planner::plan::Invocation;
-use transport::Command;
+use rayon::prelude::*;
+use transport::{Command, Streams};
 
 use super::meter::Meter;
 use super::{Cancel, Connect, Host, HostError, Progress};
+use crate::pool::in_pool;
+
+/// The connections that are opened for one query of many hosts stay open only if they are no more than this.
+const KEPT: usize = 20;
 
 /// Uses the connections that it is lent, which may hold locks. It connects to any other host on first use, and again
 /// after a failure.
@@ -24,19 +29,22 @@ pub struct Connections<'a> {
     opened: BTreeMap<HostName, Box<dyn Host + 'a>>,
     /// The hosts that may be connected to; `None` for all.
     selected: Option<BTreeSet<HostName>>,
+    /// The maximum number of hosts that are queried at once.
+    forks: usize,
     cancel: Cancel,
     report: Option<&'a mut dyn FnMut(Event<'_>)>,
     begun: Instant,
 }
 
 impl<'a> Connections<'a> {
-    pub(crate) fn new(connect: Option<&'a dyn Connect>, cancel: &Cancel) -> Self {
+    pub fn new(connect: Option<&'a dyn Connect>, cancel: &Cancel) -> Self {
         Self {
             lent: BTreeMap::new(),
             failure: None,
             connect,
             opened: BTreeMap::new(),
             selected: None,
+            forks: 1,
             cancel: cancel.clone(),
             report: None,
             begun: Instant::now(),
@@ -52,6 +60,11 @@ impl<'a> Connections<'a> {
     /// Connects to no other hosts than these. Needed wherever the names come from a host's response.
     pub(crate) fn only(self, selected: impl IntoIterator<Item = HostName>) -> Self {
         Self { selected: Some(selected.into_iter().collect()), ..self }
+    }
+
+    #[must_use]
+    pub fn with_forks(self, forks: usize) -> Self {
+        Self { forks, ..self }
     }
 
     pub(crate) fn reporting(self, report: &'a mut dyn FnMut(Event<'_>)) -> Self {
@@ -76,14 +89,20 @@ impl<'a> Connections<'a> {
     }
 
     fn open(&mut self, name: &HostName) -> Result<Box<dyn Host + 'a>, Explanation> {
-        if let Some(host) = self.opened.remove(name) {
-            return Ok(host);
+        self.opened.remove(name).map_or_else(|| open(self.connect, self.selected.as_ref(), name), Ok)
+    }
+}
+
+fn open<'a>(
+    connect: Option<&'a dyn Connect>,
+    selected: Option<&BTreeSet<HostName>>,
+    name: &HostName,
+) -> Result<Box<dyn Host + 'a>, Explanation> {
+    match connect {
+        Some(connect) if selected.is_none_or(|selected| selected.contains(name)) => {
+            Ok(connect.connect(name)?)
         }
-        let is_selected = self.selected.as_ref().is_none_or(|selected| selected.contains(name));
-        match self.connect {
-            Some(connect) if is_selected => Ok(connect.connect(name)?),
-            _ => Err("the host is not among the selected hosts".into()),
-        }
+        _ => Err("the host is not among the selected hosts".into()),
     }
 }
 
@@ -95,6 +114,53 @@ impl Hosts for Connections<'_> {
         pause: Duration,
     ) -> Result<Vec<Answer>, Explanation> {
         self.on(host, |host| host.ask(questions, pause))
+    }
+
+    fn ask_all(&mut self, asked: &[(&HostName, Vec<Question>)]) -> Vec<Result<Vec<Answer>, Explanation>> {
+        let (connect, selected, keeps) = (self.connect, self.selected.as_ref(), asked.len() <= KEPT);
+        let mut lent = BTreeMap::from_iter(&mut self.lent);
+        let mut jobs = Vec::from_iter(
+            asked
+                .iter()
+                .map(|(name, questions)| (*name, questions, lent.remove(name), self.opened.remove(*name))),
+        );
+        let answers = in_pool(self.forks, jobs.len(), || {
+            let jobs = jobs.par_iter_mut().with_max_len(1);
+            let answers = jobs.map(|(name, questions, lent, opened)| {
+                let ask = |host: &mut dyn Host| Ok(host.ask(questions, Duration::ZERO)?);
+                let answers: Result<_, Explanation> = match lent {
+                    Some(Ok(host)) => ask(&mut **host),
+                    Some(Err(why)) => Err(why.clone()),
+                    None => opened.take().map_or_else(|| open(connect, selected, name), Ok).and_then(
+                        |mut host| {
+                            let answers = ask(host.as_mut())?;
+                            *opened = keeps.then_some(host);
+                            Ok(answers)
+                        },
+                    ),
+                };
+                answers.map_err(|why| why.prefixed(format!("{name}: ")))
+            });
+            answers.collect()
+        });
+        self.opened.extend(jobs.into_iter().filter_map(|(name, .., opened)| Some((name.clone(), opened?))));
+        answers.unwrap_or_else(|error| vec![Err(Explanation::of(&error)); asked.len()])
+    }
+
+    fn attach(
+        &mut self,
+        (host, command): (&HostName, &Command),
+        streams: Streams<'_>,
+        is_wanted: &mut dyn FnMut(&mut dyn Hosts) -> bool,
+    ) -> Result<i32, Explanation> {
+        // A connection of its own leaves the others to `is_wanted`.
+        let attached =
+            self.open(host).and_then(|mut own| Ok(own.attach(command, streams, &mut || is_wanted(self))?));
+        attached.map_err(|why| why.prefixed(format!("{host}: ")))
+    }
+
+    fn defer(&mut self, host: &HostName, questions: &[Question]) -> Result<(), Explanation> {
+        self.on(host, |host| host.defer(questions))
     }
 
     fn run(&mut self, host: &HostName, what: &str, command: &Command) -> Result<Vec<u8>, Explanation> {

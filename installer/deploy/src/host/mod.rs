@@ -151,6 +151,27 @@ pub trait Host: Send {
         Err(HostError::Internal)
     }
 
+    /// Runs a command once, as [`transport::Session::attach`] does.
+    ///
+    /// # Errors
+    /// The connection or a stream failed, or the command is no longer wanted.
+    fn attach(
+        &mut self,
+        _command: &transport::Command,
+        _streams: transport::Streams<'_>,
+        _is_wanted: &mut dyn FnMut() -> bool,
+    ) -> Result<i32, HostError> {
+        Err(HostError::Internal)
+    }
+
+    /// Has the host run these queries when the connection closes, however the run ends, and again a little later.
+    ///
+    /// # Errors
+    /// The connection failed.
+    fn defer(&mut self, _questions: &[Question]) -> Result<(), HostError> {
+        Err(HostError::Internal)
+    }
+
     /// Runs a command that changes the host and must succeed. In-memory hosts do not support this method.
     fn invoke(&mut self, _invocation: &Invocation) -> Result<(), HostError> {
         Err(HostError::Internal)

@@ -25,7 +25,7 @@ use facts::{
 };
 use model::{Digest, HostName, HostPath, Nevra, UnitName};
 use planner::plan::{Action, Invocation, Remote, ScriptRecord, Transfer, cached_name};
-use transport::{Command, Connector, Output, Session, Upload};
+use transport::{Command, Connector, Held, Output, Session, Streams, Upload};
 
 /// The timeout for reading something from the host.
 const LOOKUP_LIMIT: Duration = Duration::from_secs(60);
@@ -451,6 +451,24 @@ impl Host for RemoteHost<'_> {
     ) -> Result<(), HostError> {
         let finished = self.connection.stream(command, input, output)?;
         if finished.success() { Ok(()) } else { Err(HostError::command(what, &finished)) }
+    }
+
+    fn attach(
+        &mut self,
+        command: &Command,
+        streams: Streams<'_>,
+        is_wanted: &mut dyn FnMut() -> bool,
+    ) -> Result<i32, HostError> {
+        Ok(self.connection.session()?.attach(command, streams, is_wanted)?)
+    }
+
+    fn defer(&mut self, questions: &[Question]) -> Result<(), HostError> {
+        let later = Question::command(questions, &nonce(), Duration::ZERO);
+        let command = Command::script(include_str!("defer.sh"), [later.input().len().to_string()]);
+        match self.connection.session()?.hold(&command.args(later.words()).stdin(later.input()))? {
+            Held::Holding(_) => Ok(()),
+            Held::Ended(output) => Err(HostError::command("prepare the clean-up", &output)),
+        }
     }
 
     fn invoke(&mut self, invocation: &Invocation) -> Result<(), HostError> {

@@ -45,7 +45,7 @@ impl Run<'_> {
                 Err(error) => all.lend(&host.resolved.name, Err(error.explanation())),
             };
         }
-        all.only(others).reporting(report)
+        all.only(others).with_forks(self.options.forks).reporting(report)
     }
 
     /// Queries the state of the applications. Returns `None` if no host of the run reports it.

@@ -7,9 +7,10 @@ use std::time::Duration;
 use model::{HostName, HostPath};
 use rayon::prelude::*;
 
-use super::{ConnectedHost, HostRun, Members, Mission, Run, RunError, RunOptions, in_pool, takeover};
+use super::{ConnectedHost, HostRun, Members, Mission, Run, RunError, RunOptions, takeover};
 use crate::event::{Event, Events, Phase};
 use crate::host::{Host, HostError};
+use crate::pool::in_pool;
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost, FormerRoles};
 use facts::history::{RunRecord, Units};
@@ -32,13 +33,13 @@ pub(super) fn gather<'a>(
         hosts.iter().filter_map(|desired| Some((cluster.host(desired.host.as_str())?, desired))).collect();
     debug_assert_eq!(resolved_hosts.len(), hosts.len(), "the hosts are rendered from this cluster");
     options.events.send(Event::Phase { phase: Phase::Facts, hosts: resolved_hosts.len() });
-    in_pool(options.forks, resolved_hosts.len(), || {
+    Ok(in_pool(options.forks, resolved_hosts.len(), || {
         // Make each host a separate rayon job, so that a slow host does not delay others in the same chunk.
         let hosts = resolved_hosts.par_iter().with_max_len(1);
         hosts
             .map(|(resolved, desired)| HostRun::new(resolved, Arc::clone(desired), connect(desired, options)))
             .collect()
-    })
+    })?)
 }
 
 fn connect<'a>(desired: &DesiredHost, options: &RunOptions<'a>) -> Result<ConnectedHost<'a>, HostError> {

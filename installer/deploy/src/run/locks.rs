@@ -1,8 +1,39 @@
-//! Refuses a run if other runs hold the locks that it needs.
+//! Delays or refuses a run if other runs hold the locks that it needs.
 
-use super::{HostRun, Run, RunError};
+use std::hash::{BuildHasher as _, Hasher as _, RandomState};
+use std::time::{Duration, Instant};
+
+use super::{HostRun, Run, RunError, RunOptions};
+use crate::event::Event;
 use crate::host::HostError;
 use model::diagnostic::{Explain as _, Explanation};
+
+/// The longest pause between two attempts to lock the hosts, in milliseconds.
+const LONGEST_PAUSE: u64 = 4000;
+
+/// Repeats `gather` until no host is locked by another run, or until the timeout. Two waiting runs cannot block each
+/// other, since each releases all its locks and then pauses for a random time.
+pub(super) fn in_turn<'a>(
+    options: &RunOptions<'a>,
+    gather: impl Fn() -> Result<Vec<HostRun<'a>>, RunError>,
+) -> Result<Vec<HostRun<'a>>, RunError> {
+    let (begun, mut reported) = (Instant::now(), None);
+    loop {
+        let hosts = gather()?;
+        let has_time = begun.elapsed() < options.lock_timeout && !options.cancel.is_cancelled();
+        let locked = hosts.iter().find_map(|host| Some((host.name().clone(), lock_holder(host)?.message)));
+        let Some((host, reason)) = locked.filter(|_| has_time) else { return Ok(hosts) };
+        drop(hosts);
+        if reported.replace(reason.clone()).as_ref() != Some(&reason) {
+            options.events.send(Event::Settling {
+                host: Some(host),
+                waits_for: "the lock".to_owned(),
+                reason,
+            });
+        }
+        std::thread::sleep(Duration::from_millis(RandomState::new().build_hasher().finish() % LONGEST_PAUSE));
+    }
+}
 
 impl Run<'_> {
     /// Refuses to continue if other runs hold the locks of all hosts.
@@ -27,9 +58,13 @@ impl Run<'_> {
     }
 }
 
-fn lock_error(host: &HostRun<'_>) -> Option<Explanation> {
+fn lock_holder(host: &HostRun<'_>) -> Option<Explanation> {
     let Err(error @ HostError::Locked { .. }) = &host.connection else { return None };
-    Some(error.explanation().prefixed(format!("{}: ", host.name())))
+    Some(error.explanation())
+}
+
+fn lock_error(host: &HostRun<'_>) -> Option<Explanation> {
+    Some(lock_holder(host)?.prefixed(format!("{}: ", host.name())))
 }
 
 fn refuse(errors: impl Iterator<Item = Explanation>) -> Result<(), RunError> {

@@ -37,12 +37,14 @@ pub use mission::{Members, Mission, Switches, Target};
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use rayon::prelude::*;
 
 use crate::event::{Event, Events, HostReport, Outcome, Phase};
 use crate::execute::execute;
 use crate::host::{Cancel, Connect};
+use crate::pool::in_pool;
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, Ensembles, FormerRoles, LeavingRoles};
 use facts::finding::Finding;
@@ -70,6 +72,8 @@ pub struct RunOptions<'a> {
     pub name: &'a str,
     /// The description of this run that is written to each host's lock. `None` for read-only runs, which take no locks.
     pub lock: Option<&'a str>,
+    /// How long the run waits for other runs to release their locks.
+    pub lock_timeout: Duration,
     /// The maximum number of hosts worked on at once.
     pub forks: usize,
     /// Whether hosts installed under another name or for another cluster are taken over.
@@ -116,7 +120,7 @@ impl<'a> Run<'a> {
     /// threads are available.
     pub fn gather(options: RunOptions<'a>, hosts: &[Arc<DesiredHost>]) -> Result<Self, RunError> {
         debug_assert!(options.installed.get().is_none(), "each run needs its own cell");
-        let hosts = gather::gather(&options, hosts)?;
+        let hosts = locks::in_turn(&options, || gather::gather(&options, hosts))?;
         let (round, verified) = (Round::of(options.cluster), VerifiedPackages::default());
         let mut run = Self {
             options,
@@ -375,18 +379,8 @@ impl<'a> Run<'a> {
         work: impl Fn(&mut HostRun<'a>) -> T + Send + Sync,
     ) -> Result<Vec<T>, RunError> {
         // Make each host a separate rayon job, so that a slow host does not delay others in the same chunk.
-        in_pool(self.options.forks, self.hosts.len(), || {
+        Ok(in_pool(self.options.forks, self.hosts.len(), || {
             self.hosts.par_iter_mut().with_max_len(1).map(&work).collect()
-        })
+        })?)
     }
-}
-
-/// Runs `work` in a pool of at most `forks` threads. The pool has no more threads than `hosts`, because idle threads
-/// waste CPU time by spinning before they sleep.
-pub(crate) fn in_pool<T: Send>(
-    forks: usize,
-    hosts: usize,
-    work: impl FnOnce() -> T + Send,
-) -> Result<T, RunError> {
-    Ok(rayon::ThreadPoolBuilder::new().num_threads(forks.min(hosts).max(1)).build()?.install(work))
 }

@@ -79,6 +79,7 @@ fn in_run(cluster: &Cluster, hosts: &MemoryHosts, is_selected: fn(&str) -> bool)
         ))
     };
     let options = RunOptions {
+        lock_timeout: Default::default(),
         cluster,
         installed: &std::sync::OnceLock::new(),
         render: &render,

@@ -7,7 +7,7 @@ use model::{HostName, HostPath, UnitName};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::actions::{Action, AwaitHealthy, PackageChange, Payload};
+use super::actions::{Action, AwaitHealthy, FileChange, PackageChange, Payload};
 use facts::{Facts, UnitFacts};
 
 /// The steps for one host, in order. An empty plan means that the host is in the desired state.
@@ -138,6 +138,10 @@ pub struct Step {
 impl Step {
     pub fn new(action: Action, reason: impl Into<String>) -> Self {
         Self { action, reason: beginning(reason) }
+    }
+
+    pub fn creates_file(&self) -> bool {
+        matches!(&self.action, Action::WriteFile(file) if file.change == FileChange::Create)
     }
 
     /// The file that this step writes or removes.

@@ -5,7 +5,7 @@
 use crate::cluster::MASTER_UNITS;
 use crate::harness::Lab;
 use crate::steps::Step;
-use crate::{draining, tasks, volumes};
+use crate::{draining, on_call, tasks, volumes};
 
 const AGENT: &str = "mesos-slave.service";
 const ISOLATION: &str = "/etc/mesos-slave/isolation";
@@ -62,6 +62,17 @@ fn tasks_run_and_marathon_changes_its_role() {
 fn volumes_keep_their_data() {
     booted("life-volumes")
         .take_steps(&[INSTALL, ("persistent volumes", volumes::data_outlasts_a_reboot_or_its_loss_is_named)]);
+}
+
+#[test]
+fn a_night_on_call() {
+    booted("life-on-call").take_steps(&[
+        ("a blocked connection", on_call::a_blocked_connection_is_named_with_its_rule),
+        ("exec and run", on_call::commands_run_in_tasks),
+        ("a bad deployment", on_call::a_bad_deployment_fails_early_and_is_undone),
+        ("tasks that keep dying", on_call::tasks_that_keep_dying_are_reported_with_the_cause),
+        ("use and history", on_call::use_and_history_are_reported_even_without_a_host),
+    ]);
 }
 
 #[test]

@@ -126,6 +126,7 @@ fn cost_of(agents: usize, lock: Option<&str>) -> [usize; 4] {
     let (cancel, (events, _messages)) = (Cancel::default(), Events::channel());
     let connect = RemoteHosts::new(SshConnector::new(options).unwrap(), "run", cancel.clone());
     let options = RunOptions {
+        lock_timeout: Default::default(),
         cluster: &cluster,
         installed: &std::sync::OnceLock::new(),
         render: &|_, _| Ok(Vec::new()),

@@ -1,5 +1,7 @@
 //! Runs a command on a channel: writes its input and reads both output streams concurrently.
 
+pub(super) mod attach;
+
 use std::io::{self, Read, Write};
 use std::time::{Duration, Instant};
 
@@ -54,6 +56,8 @@ pub(super) enum ExchangeError {
     Input(io::Error),
     /// The streamed output cannot be written.
     Output(io::Error),
+    /// The caller no longer wants the command.
+    Abandoned,
 }
 
 /// The limits of a command: the overall timeout (which may change while it runs), the inactivity timeout, and the
@@ -235,18 +239,31 @@ impl<'a> Input<'a> {
         Self { source, buffer: Vec::new(), sent: 0, state: InputState::Reading, stays_open: false }
     }
 
+    /// Whether everything has been sent that the source has provided so far, although it is not exhausted.
+    fn is_starved(&self) -> bool {
+        self.state == InputState::Reading && self.sent == self.buffer.len()
+    }
+
     /// Reads the next chunk if the buffer is empty and the source is not exhausted.
     fn fill(&mut self) -> io::Result<()> {
-        if self.state == InputState::Reading && self.sent == self.buffer.len() {
+        if self.is_starved() {
             self.buffer.clear();
-            let count = self.source.take(CHUNK as u64).read_to_end(&mut self.buffer)?;
             self.sent = 0;
-            if count == 0 {
-                self.state = if self.stays_open { InputState::Done } else { InputState::Ending };
+            match self.source.take(CHUNK as u64).read_to_end(&mut self.buffer) {
+                Ok(0) => self.state = if self.stays_open { InputState::Done } else { InputState::Ending },
+                Err(error) if error.kind() != io::ErrorKind::WouldBlock => return Err(error),
+                _ => {}
             }
         }
         Ok(())
     }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Progress {
+    Moved,
+    Blocked,
+    Exited,
 }
 
 struct Exchange<'a> {
@@ -294,6 +311,18 @@ impl<'a> Exchange<'a> {
     /// Transfers data in both directions, or waits until either is possible. Returns `true` once the command has
     /// exited.
     fn step(&mut self) -> Result<bool, ExchangeError> {
+        let progress = self.transfer()?;
+        if self.stderr.len() > 2 * STDERR_TAIL {
+            self.stderr.drain(..self.stderr.len() - STDERR_TAIL);
+        }
+        if progress == Progress::Blocked && !self.link.poll(self.clock.next()) {
+            return Err(self.clock.which());
+        }
+        Ok(progress == Progress::Exited)
+    }
+
+    /// Transfers data in both directions, without waiting.
+    fn transfer(&mut self) -> Result<Progress, ExchangeError> {
         let received = self.receive()?;
         let sent = self.send(self.closed)?;
         if received || sent {
@@ -305,7 +334,7 @@ impl<'a> Exchange<'a> {
         self.closed = was_closed || self.is_closed()?;
         let half_sent = self.link.half_sent().is_some();
         if self.closed && !half_sent {
-            return Ok(true);
+            return Ok(Progress::Exited);
         }
         if Instant::now() >= self.clock.next() {
             return Err(self.clock.which());
@@ -318,10 +347,7 @@ impl<'a> Exchange<'a> {
             return Err(ExchangeError::Lost("the server sent data of an unknown type".into()));
         }
         self.is_queued = queued && !moved;
-        if !moved && !queued && !self.link.poll(self.clock.next()) {
-            return Err(self.clock.which());
-        }
-        Ok(false)
+        Ok(if moved || queued { Progress::Moved } else { Progress::Blocked })
     }
 
     /// Reads both streams until they are empty. Returns whether there was any data.
@@ -344,9 +370,6 @@ impl<'a> Exchange<'a> {
         for _ in 0..BURST {
             let Some(count @ 1..) = self.read(ssh2::EXTENDED_DATA_STDERR)? else { break };
             self.stderr.extend_from_slice(self.buffer.get(..count).unwrap_or_default());
-            if self.stderr.len() > 2 * STDERR_TAIL {
-                self.stderr.drain(..self.stderr.len() - STDERR_TAIL);
-            }
             any = true;
         }
         Ok(any)
@@ -403,6 +426,7 @@ impl<'a> Exchange<'a> {
         self.feed.fill().map_err(ExchangeError::Input)?;
         let (link, channel, feed) = (self.link, &mut self.channel, &mut self.feed);
         match feed.state {
+            InputState::Reading if feed.is_starved() => Ok(false),
             InputState::Reading => {
                 let bytes = feed.buffer.get(feed.sent..).unwrap_or_default();
                 let sent = link

@@ -7,7 +7,7 @@
 //! repeated. [`Link::attempt`] therefore remembers that call, and postpones all other calls until the packet is sent.
 
 use std::cell::Cell;
-use std::os::fd::OwnedFd;
+use std::os::fd::{BorrowedFd, OwnedFd};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -174,6 +174,11 @@ impl Link {
     /// Waits until the socket is ready for libssh2; `false` once `until` has passed.
     pub(super) fn poll(&self, until: Instant) -> bool {
         self.valve.poll(interest(&self.session), until)
+    }
+
+    /// Waits until the connection or `input` may be ready, or until `until`.
+    pub(super) fn poll_with(&self, input: Option<BorrowedFd<'_>>, until: Instant) {
+        self.valve.poll_with(interest(&self.session), input, until);
     }
 
     fn wants_to_send(&self) -> bool {

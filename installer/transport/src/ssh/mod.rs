@@ -172,7 +172,7 @@ impl SshConnector {
                 ExchangeError::Limit | ExchangeError::Silence(_) => {
                     self.dialer.timed_out(endpoint, "sudo or a login script")
                 }
-                ExchangeError::TooMuch => no_commands(endpoint),
+                ExchangeError::TooMuch | ExchangeError::Abandoned => no_commands(endpoint),
                 ExchangeError::Full => TransportError::unreachable(session::one_channel(endpoint)),
                 ExchangeError::Lost(error) => no_commands(endpoint).caused_by(error),
                 ExchangeError::Refused(error) => no_commands(endpoint).caused_by(error),

@@ -7,12 +7,13 @@ use std::time::{Duration, Instant};
 use secrecy::ExposeSecret;
 
 use super::endpoint::Endpoint;
+use super::exchange::attach::{self, End};
 use super::exchange::{self, ExchangeError, Finished, Timeouts};
 use super::link::Link;
 use super::options::Limits;
 use super::pace::{Pace, USUAL};
 use super::sudo::Elevation;
-use crate::{Command, Held, Output, Session, TransportError, Upload};
+use crate::{Command, Held, Output, Session, Streams, TransportError, Upload};
 use model::HostPath;
 use model::diagnostic::{Explanation, write_duration};
 
@@ -166,6 +167,7 @@ impl SshSession {
             ExchangeError::Output(error) => {
                 TransportError::broken(format!("cannot pass on the data from {place}")).caused_by(error)
             }
+            ExchangeError::Abandoned => TransportError::broken(format!("{what} on {place} was interrupted")),
         }
     }
 
@@ -229,6 +231,26 @@ impl Session for SshSession {
         let Finished { status, stderr, .. } =
             self.exchange(&quoted(command), command, input, output, timeout, TransportError::broken)?;
         Ok(Output { status, stdout: Vec::new(), stderr })
+    }
+
+    fn attach(
+        &mut self,
+        command: &Command,
+        streams: Streams<'_>,
+        is_wanted: &mut dyn FnMut() -> bool,
+    ) -> Result<i32, TransportError> {
+        let Limits { silence, answer, .. } = self.limits;
+        let timeout = Timeouts { limit: &|| Duration::MAX, silence, answer };
+        let (end, preamble, mut stdout) = (End::new(), self.elevation.preamble(), Vec::new());
+        let line = self.elevation.line(&end.after(command));
+        let start = (line.as_str(), preamble.expose_secret().as_bytes(), end);
+        match attach::run(self.link()?, start, streams, &mut stdout, timeout, is_wanted) {
+            Ok(finished) => Ok(self.begun(finished, &stdout)?.status),
+            Err(broken) => {
+                self.link = None;
+                Err(self.broken("the command", broken, timeout, TransportError::broken))
+            }
+        }
     }
 
     fn upload(&mut self, upload: &Upload<'_>, progress: &mut dyn FnMut(u64)) -> Result<(), TransportError> {

@@ -9,7 +9,7 @@
 //! connection is closed when the allowance is used up.
 
 use std::io;
-use std::os::fd::OwnedFd;
+use std::os::fd::{BorrowedFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
@@ -135,6 +135,12 @@ impl Valve {
                 return true;
             }
         }
+    }
+
+    /// Like [`Valve::poll`], but also returns once `input` is readable.
+    pub(super) fn poll_with(&self, interest: PollFlags, input: Option<BorrowedFd<'_>>, until: Instant) {
+        let input = input.map(|input| PollFd::from_borrowed_fd(input, PollFlags::IN));
+        poll(&mut Vec::from_iter(self.advance(interest).into_iter().chain(input)), Some(until));
     }
 
     /// Closes the connection in both directions, even if another thread is still using it.

@@ -9,7 +9,7 @@ use crate::commands::{Common, Exit, Failure};
 use crate::report::eprintln;
 use crate::support::dash::{self, DASH};
 use crate::support::hosts::Prepared;
-use apps::commands::{self, DeployOptions, LaunchOptions};
+use apps::commands::{self, AppOutcome, DeployOptions, LaunchOptions};
 use apps::{AppDefinition, Catalogue, Definitions, Reference};
 use config::app_secrets::AppSecrets;
 use model::diagnostic::{Diagnostics, Explanation, Source, suggestion};
@@ -42,10 +42,14 @@ pub(super) fn launch(common: &Common, args: &LaunchArgs) -> Result<Exit, Failure
     let command = if args.dry_run { "apps launch --dry-run" } else { "apps launch" };
     let mut prepared = Prepared::load_for_inspection(common, &args.hosts)?;
     resolve(&mut definitions.apps, &mut prepared.cluster.app_secrets)?;
-    with_prepared(common, prepared, command, Kind::Request, |session, prepared| {
+    let mut differs = false;
+    let exit = with_prepared(common, prepared, command, Kind::Request, |session, prepared| {
         let samples = samples(common, prepared, session, &catalogue, &args.samples)?;
-        Ok(commands::launch(session, definitions, samples, options)?)
-    })
+        let outcomes = commands::launch(session, definitions, samples, options)?;
+        differs = outcomes.iter().any(|outcome| outcome.kind == AppOutcome::Differs);
+        Ok(outcomes)
+    })?;
+    Ok(if args.detailed_exitcode && differs && exit == Exit::Done { Exit::ChangesPending } else { exit })
 }
 
 pub(super) fn restart(common: &Common, args: &RestartArgs) -> Result<Exit, Failure> {
@@ -55,7 +59,7 @@ pub(super) fn restart(common: &Common, args: &RestartArgs) -> Result<Exit, Failu
 }
 
 impl DeployArgs {
-    fn options(&self) -> DeployOptions {
+    pub(super) fn options(&self) -> DeployOptions {
         DeployOptions { force: self.force, waits: !self.no_wait, timeout: self.timeout }
     }
 }

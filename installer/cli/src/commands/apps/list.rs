@@ -6,19 +6,21 @@ use super::ListArgs;
 use super::session::{Kind, with_hosts};
 use super::show;
 use crate::commands::{Common, Exit, Failure};
-use crate::report::{print, show_apps, show_table};
+use crate::line::Answer;
+use crate::report::{json_line, print, show_apps, show_table};
 use apps::api::{AppState, Task};
-use apps::commands::{CommandError, Outcome};
+use apps::commands::CommandError;
+use apps::inspect::ends::End;
 use apps::view::View;
 use config::resolve::Cluster;
 
 pub(super) fn run(common: &Common, args: &ListArgs) -> Result<Exit, Failure> {
-    with_hosts(common, &args.hosts, "apps list", Kind::Inspect, |session, _| {
+    with_hosts(common, &args.hosts, "apps list", Kind::Inspect, |session, prepared| {
         let mut view = session.view().map_err(CommandError::Unavailable)?;
         if let Some(id) = &args.app {
             view.apps.retain(|app| app.id == *id || app.id.starts_with(&format!("{id}/")));
             if view.apps.is_empty() {
-                return Ok(vec![Outcome::not_found(id)]);
+                return Ok(vec![session.not_found(id)]);
             }
         }
         session.probe_agents(&mut view);
@@ -27,8 +29,23 @@ pub(super) fn run(common: &Common, args: &ListArgs) -> Result<Exit, Failure> {
             (false, None) => print!("{}", show_apps(&view)),
             (false, Some(_)) => print!("{}\n{}", show_apps(&view), tasks(&view, session.cluster)),
         }
+        let ends =
+            args.app.as_ref().map(|id| session.ends(&view, id, &prepared.agents())).unwrap_or_default();
+        if common.json {
+            ends.iter().for_each(|end| json_line(Answer::TaskEnd(end)));
+        } else if !ends.is_empty() {
+            print!("\n{}\n", ended(ends));
+        }
         Ok(Vec::new())
     })
+}
+
+fn ended(ends: Vec<End>) -> String {
+    let or_unknown = |text: Option<String>| text.unwrap_or_else(|| "?".to_owned());
+    let row = |End { task, host, time, text, .. }| {
+        [task, or_unknown(host), or_unknown(time.map(|it| format!("{it:.0}"))), text]
+    };
+    show_table(["ended task", "host", "time", "cause"], ends.into_iter().map(row).collect())
 }
 
 /// Formats a table with one row for each task of the apps in `view`.

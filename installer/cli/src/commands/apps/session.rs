@@ -8,6 +8,7 @@ use super::{rendered, version_of_release};
 use crate::commands::{Common, Exit, Failure};
 use crate::line::Summary;
 use crate::report::show_summary_as;
+use crate::support::history::{History, recorded};
 use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
 use crate::support::{finish, lock_owner};
@@ -72,23 +73,45 @@ pub(super) fn with_hosts(
 /// Like [`with_hosts`], for a command that has loaded the inventory itself.
 pub(super) fn with_prepared(
     common: &Common,
-    mut prepared: Prepared,
+    prepared: Prepared,
     command: &'static str,
     kind: Kind,
     work: impl FnOnce(&mut Session<'_>, &Prepared) -> Result<Vec<Outcome>, Failure>,
 ) -> Result<Exit, Failure> {
-    let begun = Instant::now();
-    let selected = Vec::from_iter(prepared.desired.iter().map(|host| host.host.clone()));
+    with_history(common, prepared, command, kind, |session, prepared, _| work(session, prepared))
+}
+
+/// Like [`with_prepared`], for a command that adds to its entry in the cluster's history.
+pub(super) fn with_history(
+    common: &Common,
+    mut prepared: Prepared,
+    command: &'static str,
+    kind: Kind,
+    work: impl FnOnce(&mut Session<'_>, &Prepared, &History) -> Result<Vec<Outcome>, Failure>,
+) -> Result<Exit, Failure> {
     let locks = kind == Kind::ChangeHosts;
     // Other hosts are connected to only when they are needed.
     let is_needed = |host: &ClusterHost| locks || host.runs("marathon") || host.runs("mesos-master");
     prepared.desired.retain(|host| prepared.cluster.host(host.host.as_str()).is_some_and(is_needed));
+    recorded(&prepared, command, locks, |history| {
+        in_session(common, &prepared, (command, kind), history, |session| work(session, &prepared, history))
+    })
+}
+
+fn in_session(
+    common: &Common,
+    prepared: &Prepared,
+    (command, kind): (&'static str, Kind),
+    history: &History,
+    work: impl FnOnce(&mut Session<'_>) -> Result<Vec<Outcome>, Failure>,
+) -> Result<Exit, Failure> {
+    let begun = Instant::now();
     let reporter = match kind {
         Kind::Inspect => common.reporter()?,
         Kind::Request | Kind::ChangeHosts => prepared.reporter(common, command)?,
     };
     let outcomes = {
-        let holder = locks.then(lock_owner);
+        let holder = (kind == Kind::ChangeHosts).then(lock_owner);
         let mut run =
             Run::gather(prepared.options(&reporter, holder.as_deref(), BTreeSet::new()), &prepared.desired)?;
         reporter.flush();
@@ -97,10 +120,14 @@ pub(super) fn with_prepared(
         let unreachable = run.hosts.iter().filter(|host| host.connection.is_err());
         let unreachable = unreachable.map(|host| host.name().clone()).collect();
         let mut printer = Printer::new(common.json, Redactor::for_apps(&prepared.cluster));
-        let mut report = |event: Event<'_>| printer.show(event);
-        let mut hosts = run.connections(selected, &mut report);
+        history.skip_unreachable(&run);
+        let mut report = |event: Event<'_>| match event {
+            Event::Begins(app) => history.add(&[], &[app]),
+            event => printer.show(event),
+        };
+        let mut hosts = run.connections(prepared.selected.iter().cloned().collect(), &mut report);
         let mut session = Session::open(&prepared.cluster, &prepared.desired, &unreachable, &mut hosts)?;
-        work(&mut session, &prepared)?
+        work(&mut session)?
     };
     for outcome in &outcomes {
         show::outcome(common.json, &reporter, outcome);
@@ -118,5 +145,5 @@ pub(super) fn with_prepared(
     reporter.record(&summary);
     let format = reporter.finish();
     show_summary_as(format, &summary, &show::count(&outcomes));
-    Ok(finish::exit(&prepared, failures == 0))
+    Ok(finish::exit(prepared, failures == 0))
 }

@@ -8,10 +8,11 @@ use apps::api::AppState;
 use apps::commands::{AppOutcome, Outcome};
 use apps::health::Condition;
 use apps::view::View;
-use apps::{Event, Output};
+use apps::{Blocked, Event, Output};
 use config::resolve::Cluster;
 use facts::redact::Redactor;
 use model::diagnostic::{commas, quantity};
+use policy::Verdict;
 
 /// Shows the events of a command.
 pub(super) struct Printer {
@@ -42,6 +43,10 @@ impl Printer {
                 let lines = Vec::from_iter(output.lines.iter().map(|line| self.redactor.redact_known(line)));
                 self.output(Output { lines: &lines, ..output });
             }
+            Event::Blocked(connection) if self.json => json_line(Answer::Blocked(connection)),
+            Event::Blocked(connection) => blocked(connection),
+            // It is for the history.
+            Event::Begins(_) => {}
             // Only drains and `verify` send these.
             Event::Waits { .. } | Event::Findings(_) => {}
         }
@@ -67,6 +72,17 @@ impl Printer {
         }
         show_verbatim(&format!("{}\n", lines.join("\n")));
     }
+}
+
+fn blocked(Blocked { from, to, address, port, verdict, reasons, help }: &Blocked) {
+    let to = to.as_ref().map_or_else(|| address.to_string(), |name| format!("{name} ({address})"));
+    let verdict = match verdict {
+        Some(Verdict::Denied) => "denied by the policy".red(),
+        Some(Verdict::Allowed) => "no response, although the policy allows it".yellow(),
+        Some(Verdict::Depends) | None => "no response".yellow(),
+    };
+    let reasons: String = reasons.iter().map(|reason| format!("  {reason}\n")).collect();
+    println!("{from} → {to} tcp/{port}: {verdict}\n{reasons}  {help}");
 }
 
 /// Prints the result for an app, and writes it to the run's journal.
@@ -103,7 +119,8 @@ pub(super) fn count(outcomes: &[Outcome]) -> String {
 enum Reported<'a> {
     /// With its help.
     Outcome(&'a Outcome, Option<&'a str>),
-    Condition(Condition),
+    /// With its restarts.
+    Condition(Condition, Option<usize>),
 }
 
 fn answer<'a>(
@@ -112,11 +129,11 @@ fn answer<'a>(
     text: Option<&'a str>,
     told: Reported<'a>,
 ) -> Answer<'a> {
-    let (outcome, error, help, condition, changes) = match told {
+    let (outcome, error, help, condition, changes, restarts) = match told {
         Reported::Outcome(it, help) => {
-            (Some(it.kind), text.filter(|_| !it.is_ok()), help, None, &*it.changes)
+            (Some(it.kind), text.filter(|_| !it.is_ok()), help, None, &*it.changes, None)
         }
-        Reported::Condition(condition) => (None, None, None, Some(condition), &[][..]),
+        Reported::Condition(condition, restarts) => (None, None, None, Some(condition), &[][..], restarts),
     };
     Answer::App {
         id,
@@ -126,6 +143,7 @@ fn answer<'a>(
         condition,
         text,
         changes,
+        restarts,
         tasks: state.map(|state| &*state.tasks),
         instances: state.map(|state| state.instances),
         running: state.map(|state| state.running),
@@ -143,7 +161,7 @@ pub(super) fn list_as_json(view: &View, cluster: &Cluster) {
             &app.id,
             Some(&AppState::from(app).located(cluster)),
             cause.as_deref(),
-            Reported::Condition(condition),
+            Reported::Condition(condition, view.master.as_ref().map(|_| view.restarts(&app.id).count())),
         ));
     }
 }

@@ -15,6 +15,7 @@ use crate::line::Summary;
 use crate::report::{Paint as _, eprintln, json_line, println};
 use crate::support::host_args::HostArgs;
 use crate::support::load;
+use crate::support::omitted::assuming;
 use config::resolve::Cluster;
 use model::diagnostic::{Explanation, quantity};
 use policy::{Declared, warnings};
@@ -31,11 +32,13 @@ Examples:
   calico-mesos-install policy inventory.toml --from web --to db --port 5432
   calico-mesos-install policy inventory.toml --from a,b --to 10.9.0.7 --port 80
   calico-mesos-install policy inventory.toml --from web --to db --protocol icmp
+  calico-mesos-install policy inventory.toml --blocked
   calico-mesos-install policy inventory.toml --import
 
 With --from and --to, the exit status is 0 if the connection is allowed, 1 if it
 is denied, and 2 if the result depends on details that you did not specify.
-Only --import contacts a host and uses the host options.")]
+With --blocked, it is 1 if any connection is listed. Only --blocked and --import
+contact hosts and use the host options.")]
 pub struct Args {
     #[command(flatten)]
     question: question::Args,
@@ -45,11 +48,17 @@ pub struct Args {
     /// Print the running cluster's policy as inventory tables.
     #[arg(long, conflicts_with_all = ["from", "html"])]
     import: bool,
+    /// Watch the tasks for five seconds, and list the TCP connections that get no response, with the rule that denies each.
+    #[arg(long, conflicts_with_all = ["from", "html", "import"])]
+    blocked: bool,
     #[command(flatten)]
     hosts: HostArgs,
 }
 
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
+    if args.blocked {
+        return assuming(common, || super::apps::blocked(common, &args.hosts));
+    }
     let begun = Instant::now();
     load::check_output(&args.hosts.inventory, "--html", args.html.as_deref())?;
     let exit = if args.import { import::run(common, &args.hosts) } else { offline(common, args) }?;

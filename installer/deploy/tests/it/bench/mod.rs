@@ -210,6 +210,7 @@ impl Bench {
         events: Events,
     ) -> RunOptions<'a> {
         RunOptions {
+            lock_timeout: Default::default(),
             cluster: &self.cluster,
             installed,
             render: &*self.render,

@@ -101,6 +101,7 @@ impl Inventory {
     pub(crate) fn apply(&self, course: Course) -> Applied {
         let (hosts, (events, messages)) = (Hosts(Mutex::new(course)), Events::channel());
         let options = RunOptions {
+            lock_timeout: Default::default(),
             cluster: &self.cluster,
             installed: &std::sync::OnceLock::new(),
             render: &*self.render,

@@ -13,3 +13,4 @@ sed -n 's|^ *"\(/.*\)": false,\{0,1\}$|\1|p' "$1/receipt.json" 2>/dev/null | whi
 done >"$1/data" || exit
 [ -s "$1/data" ] || rm -f -- "$1/data" || exit
 rm -f -- "$1/requirements" "$1/receipt.json" "$1/.new" "$1/holder" "$1"/first-start-of-* || exit
+rm -rf -- "$1/history"

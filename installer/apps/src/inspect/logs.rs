@@ -9,8 +9,8 @@ use jiff::Timestamp;
 use serde::Deserialize;
 use transport::Command;
 
-use super::event::Stream;
-use super::view::{App, STATE, app_of, is_plain, master_question, read};
+use crate::event::Stream;
+use crate::view::{App, STATE, app_of, is_plain, master_question, read};
 use config::desired::DesiredHost;
 use config::resolve::ClusterHost;
 use config::shell::{joined, with_functions};
@@ -70,6 +70,7 @@ struct Completed {
 #[derive(Deserialize)]
 struct Status {
     timestamp: f64,
+    healthy: Option<bool>,
 }
 
 /// Selects the task launches whose output is shown for an application: the launch that exited most recently, followed
@@ -88,8 +89,9 @@ pub fn runs(app: &App, exited: &[Answer]) -> Vec<TaskRun> {
         let hosts: BTreeMap<&str, &str> = state.slaves.iter().map(|it| (&*it.id, &*it.hostname)).collect();
         let tasks = state.frameworks.iter().flat_map(|framework| &framework.completed_tasks);
         for task in tasks.filter(|task| app_of(&task.id).as_ref() == Some(&app.id)) {
-            let (has_died, time) =
-                (task.state != "TASK_KILLED", task.statuses.last().map_or(0.0, |it| it.timestamp));
+            let last = task.statuses.last();
+            let has_died = task.state != "TASK_KILLED" || last.is_some_and(|it| it.healthy == Some(false));
+            let time = last.map_or(0.0, |it| it.timestamp);
             dead.extend(
                 hosts.get(&*task.slave_id).map(|host| (has_died, time, task.id.clone(), (*host).to_owned())),
             );
@@ -183,8 +185,8 @@ impl Reader {
 mod tests {
     use serde_json::{Value, json};
 
-    use super::super::view::tests::{http, typed};
     use super::*;
+    use crate::view::tests::{http, typed};
 
     /// The runs of an application with these live tasks, whose task `web.failed` has a volume and failed at second 10.
     fn shown(live: &[&str], completed: &[(&str, &str, f64)]) -> Vec<String> {
@@ -192,7 +194,7 @@ mod tests {
         let task = |id: &&str| json!({"id": id, "host": "a", "stagedAt": "", "localVolumes": volumes(id)});
         let tasks: Vec<Value> = live.iter().map(task).collect();
         let failure = json!({"taskId": "web.failed", "host": "a", "timestamp": "1970-01-01T00:00:10Z"});
-        let completed = completed.iter().map(|(id, state, time)| json!({"id": id, "slave_id": "1", "state": state, "statuses": [{"timestamp": time}]}));
+        let completed = completed.iter().map(|(id, state, time)| json!({"id": id, "slave_id": "1", "state": state, "statuses": [{"timestamp": time, "healthy": *id != "web.sick"}]}));
         let state = json!({"slaves": [{"id": "1", "hostname": "a"}], "frameworks": [{"completed_tasks": completed.collect::<Vec<_>>()}]});
         let app = typed(json!({"id": "/web", "tasks": tasks, "lastTaskFailure": failure}));
         runs(&app, &[http(&state)]).iter().map(|run| format!("{} {}", run.task, run.later)).collect()
@@ -206,6 +208,7 @@ mod tests {
             ("web.early", "TASK_FINISHED", 5.0),
         ];
         assert_eq!(shown(&["web.1", "../x"], &others), ["web.failed 0", "web.1 0"]);
+        assert_eq!(shown(&["web.1"], &[("web.sick", "TASK_KILLED", 20.0)]), ["web.sick 0", "web.1 0"]);
         assert_eq!(shown(&[], &[("web.done", "TASK_FINISHED", 20.0)]), ["web.done 0"]);
         assert_eq!(
             shown(&["web.failed"], &[]),
