@@ -8,12 +8,12 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Map, Value as Json};
 
-use apps::api::Task;
 use apps::commands::{AppOutcome, AppVersion};
 use apps::health::Condition;
-use apps::history::Entry;
 use apps::inspect::ends::End;
 use apps::inspect::usage::{AgentUsage, AppUsage};
+use apps::marathon::api::Task;
+use apps::records::history::Entry;
 use apps::{AppDefinition, Blocked, Stream};
 use deploy::event::Totals;
 use deploy::mission::EarlierRun;

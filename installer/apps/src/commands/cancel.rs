@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::session::Session;
-use crate::api::Call;
 use crate::hosts::PAUSE;
 use crate::marathon::MarathonError;
+use crate::marathon::api::Call;
 use crate::view::{App, Task, is_plain};
 use model::diagnostic::{Explanation, few, quantity};
 

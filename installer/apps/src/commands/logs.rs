@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use super::outcome::{AppOutcome, CommandError, Outcome};
 use super::session::Session;
-use crate::api::AppState;
 use crate::event::{Event, Output};
 use crate::inspect::logs::{Lines, Reader, TaskRun, exited_question};
 use crate::marathon::MarathonError;
+use crate::marathon::api::AppState;
 use config::resolve::ClusterHost;
 use facts::{Answer, Question};
 use model::diagnostic::{Explanation, few, quantity};

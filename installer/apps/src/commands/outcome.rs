@@ -3,8 +3,8 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::api::AppState;
 use crate::marathon::MarathonError;
+use crate::marathon::api::AppState;
 use model::diagnostic::{Explain as _, Explanation};
 
 /// Why a command stopped as a whole.

@@ -7,8 +7,8 @@ use serde_json::Value;
 use super::gate::Request;
 use super::outcome::{AppOutcome, Outcome};
 use super::session::Session;
-use crate::api::Call;
 use crate::marathon::MarathonError;
+use crate::marathon::api::Call;
 use crate::view::App;
 use crate::volumes::{blocks_deployment, left_by_removal};
 

@@ -10,9 +10,9 @@ use transport::Command;
 
 use super::outcome::{AppOutcome, CommandError, Outcome};
 use super::session::Session;
-use crate::api::Call;
+use crate::health::marathon_state::State;
 use crate::hosts::PAUSE;
-use crate::marathon_state::State;
+use crate::marathon::api::Call;
 use crate::view::{app_of, is_plain};
 use model::diagnostic::Explanation;
 

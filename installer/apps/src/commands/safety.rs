@@ -2,7 +2,7 @@
 
 use super::session::Session;
 use crate::event::Event;
-use crate::update::Update;
+use crate::review::update::Update;
 use crate::view::App;
 use crate::{AppDefinition, is_from};
 use model::diagnostic::Explanation;

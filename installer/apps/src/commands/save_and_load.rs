@@ -9,11 +9,11 @@ use super::outcome::{AppOutcome, CommandError, Outcome};
 use super::pause;
 use super::session::Session;
 use super::transfer::{self, CopyOptions};
-use crate::api::LOCK;
 use crate::event::Event;
+use crate::marathon::api::LOCK;
 use crate::view::standings::{Entry, Standing};
 use crate::view::{App, View};
-use crate::volume_file::{Index, Tally};
+use crate::volumes::volume_file::{Index, Tally};
 use crate::volumes::{Holder, work_directory};
 use model::diagnostic::{Explanation, few};
 

@@ -5,15 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::outcome::{CommandError, Outcome};
-use crate::api::Info;
 use crate::event::Event;
 use crate::hosts::{Hosts, PAUSE};
 use crate::inspect::blocked;
 use crate::inspect::ends::{self, End};
 use crate::inspect::usage::Usage;
+use crate::marathon::api::Info;
 use crate::marathon::{ATTEMPTS, Marathon, MarathonError};
 use crate::records;
-use crate::unreachable::unreachable_among;
+use crate::view::unreachable::unreachable_among;
 use crate::view::{Agent, View, apps_question};
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};

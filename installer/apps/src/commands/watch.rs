@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::api::AppState;
 use crate::hosts::STEADY;
+use crate::marathon::api::AppState;
 use crate::view::{App, Task};
 
 #[derive(Default)]

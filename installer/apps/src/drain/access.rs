@@ -8,12 +8,12 @@ use serde::Deserialize as _;
 use transport::Command;
 
 use super::because;
-use crate::api::{Call, LOCK};
+use crate::drain::procedure::Stop;
+use crate::drain::undo::{Undo, Undone};
 use crate::hosts::{Hosts, PAUSE};
 use crate::marathon::MarathonError;
-use crate::procedure::Stop;
-use crate::undo::{Undo, Undone};
-use crate::unfinished::{self, Change, Record, Scaled};
+use crate::marathon::api::{Call, LOCK};
+use crate::records::unfinished::{self, Change, Record, Scaled};
 use crate::view::{App, Master, STATE, View, is_plain};
 use config::desired::{HealthCheck, Probe};
 use config::resolve::Cluster;

@@ -4,8 +4,8 @@
 use std::sync::Arc;
 
 use super::{Departure, Move, because};
+use crate::drain::procedure::{Drains, Outage, Procedure, ServiceOnHost, Stop};
 use crate::hosts::Hosts;
-use crate::procedure::{Drains, Outage, Procedure, ServiceOnHost, Stop};
 use crate::view::{Network, View};
 use model::HostName;
 

@@ -17,11 +17,11 @@ use super::access::{Reply, scaled};
 use super::downtime::{CHECK_APPS, MAKE_ROOM};
 use super::serving::{Need, Spread};
 use super::{Load, Move, SETTLES, because, resident};
-use crate::api::Call;
+use crate::drain::procedure::Stop;
+use crate::drain::undo::AGENT_UNIT;
 use crate::event::Event;
 use crate::hosts::{Hosts, PAUSE};
-use crate::procedure::Stop;
-use crate::undo::AGENT_UNIT;
+use crate::marathon::api::Call;
 use crate::view::{App, Master};
 use model::diagnostic::few;
 

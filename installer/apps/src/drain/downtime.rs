@@ -6,11 +6,11 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::{Departure, Move, because};
-use crate::api::Call;
+use crate::drain::procedure::Stop;
 use crate::hosts::Hosts;
 use crate::marathon::Marathon;
-use crate::places;
-use crate::procedure::Stop;
+use crate::marathon::api::Call;
+use crate::view::places;
 use crate::view::{App, Task, View, apps_question};
 use config::resolve::Cluster;
 use model::diagnostic::{Explanation, beginning, closest, few};

@@ -7,9 +7,9 @@
 use std::collections::BTreeSet;
 
 use super::{Departure, Listed, Load, Move, because};
+use crate::drain::procedure::{Outage, Stop};
 use crate::hosts::Hosts;
-use crate::places;
-use crate::procedure::{Outage, Stop};
+use crate::view::places;
 use crate::view::{Agent, App, Task};
 use model::diagnostic::{few, write_duration};
 

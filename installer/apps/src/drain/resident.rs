@@ -11,11 +11,11 @@ use std::time::Duration;
 use super::access::{Access, Reply, scaled};
 use super::serving::Spread;
 use super::{Load, because};
-use crate::api::Call;
+use crate::drain::procedure::Stop;
 use crate::event::Event;
 use crate::hosts::Hosts;
-use crate::procedure::Stop;
-use crate::unfinished::Scaled;
+use crate::marathon::api::Call;
+use crate::records::unfinished::Scaled;
 use crate::view::App;
 use model::diagnostic::{few, write_duration};
 

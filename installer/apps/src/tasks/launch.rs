@@ -8,13 +8,13 @@ use serde_json::Value;
 
 use super::task::{IMAGE, Task};
 use super::{GROUP, Running, Setup, failed, report};
-use crate::api::{AppState, Call};
+use crate::definition::version::is_from;
 use crate::hosts::{Hosts, PAUSE};
 use crate::marathon::Marathon;
+use crate::marathon::api::{AppState, Call};
 use crate::records;
-use crate::store;
-use crate::unfinished::{self, Change, Leftovers, Record};
-use crate::version::is_from;
+use crate::records::unfinished::{self, Change, Leftovers, Record};
+use crate::view::store;
 use facts::finding::Finding;
 use facts::{Answer, Question};
 use model::HostName;

@@ -8,7 +8,7 @@ use serde::de::IgnoredAny;
 
 use super::read;
 use super::standings::Standings;
-use crate::unfinished::Record;
+use crate::records::unfinished::Record;
 use facts::Answer;
 use policy::{Group, Kind};
 
@@ -429,7 +429,7 @@ struct Health {
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct Volume {
-    #[serde(deserialize_with = "crate::volume_ids::original")]
+    #[serde(deserialize_with = "crate::definition::volume_ids::original")]
     pub(crate) persistence_id: String,
 }
 

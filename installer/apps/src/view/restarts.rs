@@ -4,7 +4,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::app::App;
 use super::master::Ended;
-use crate::history::Entry;
+use crate::records::history::Entry;
 
 /// The period over which restarts are counted.
 const PERIOD: SignedDuration = SignedDuration::from_hours(1);

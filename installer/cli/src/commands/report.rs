@@ -13,7 +13,7 @@ use crate::report::{eprintln, json_line, print, println, show_history, show_para
 use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
 use crate::support::journals;
-use apps::history;
+use apps::records::history;
 use deploy::host::Connections;
 use model::diagnostic::{Explain as _, Explanation, elapsed, quantity};
 

@@ -3,7 +3,7 @@
 use super::screen::Paint as _;
 use super::table::show_table;
 use crate::alike::names;
-use apps::history::Entry;
+use apps::records::history::Entry;
 use model::diagnostic::{few, shortened};
 
 /// The maximum number of characters for a run's hosts or applications.

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use super::table::HostStatus;
-use apps::api::AppState;
 use apps::health::Condition;
 use apps::inspect::usage::{Amounts, Usage};
+use apps::marathon::api::AppState;
 use apps::view::View;
 use facts::finding::Finding;
 use model::HostName;

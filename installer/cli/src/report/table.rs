@@ -10,8 +10,8 @@ use comfy_table::{ContentArrangement, Table, presets};
 
 use crate::escape::escape;
 use crate::journal::Run;
-use apps::api::AppState;
 use apps::health::Condition;
+use apps::marathon::api::AppState;
 use apps::view::View;
 use deploy::event::{HostReport, Outcome, Service};
 use deploy::mission::EarlierRun;

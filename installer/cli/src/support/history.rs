@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use super::hosts::Prepared;
 use super::{Exit, Failure, operator};
 use crate::report::eprintln;
-use apps::history::{Entry, keepers};
+use apps::records::history::{Entry, keepers};
 use deploy::host::{Cancel, Connect, Connections};
 use deploy::run::Run;
 use model::HostName;

@@ -11,8 +11,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use apps::api::{AppState, Call, Info};
 use apps::inspect::logs;
+use apps::marathon::api::{AppState, Call, Info};
 use apps::view::App;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use calico_mesos_install::journal::{Run, page};

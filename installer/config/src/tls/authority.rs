@@ -19,10 +19,11 @@ use openssl::x509::{X509, X509Builder, X509Name, X509NameBuilder};
 use super::certificate::Subject;
 
 /// The size in bits of the private keys for host certificates. The keys are RSA, the only algorithm that all programs
-/// of the supported releases accept. Tests use small keys, because key generation would dominate their run time.
-const HOST_KEY_BITS: u32 = if cfg!(test) { 1024 } else { 2048 };
+/// of the supported releases accept.
+const HOST_KEY_BITS: u32 = 2048;
 /// The size in bits of the CA key. It is larger than the key of a host certificate, because it stays in use for longer.
-const AUTHORITY_KEY_BITS: u32 = if cfg!(test) { 1024 } else { 3072 };
+/// Tests use a smaller one, because its generation would dominate their run time.
+const AUTHORITY_KEY_BITS: u32 = if cfg!(test) { 2048 } else { 3072 };
 /// The minimum validity period of a CA certificate. The actual period is this value or four times the validity period
 /// of host certificates, whichever is longer.
 const AUTHORITY_VALIDITY: Duration = Duration::from_secs(10 * 365 * 24 * 60 * 60);

@@ -72,7 +72,7 @@ impl Bench {
 
     fn openssl(&self, arguments: &str) -> String {
         let output = Command::new("openssl")
-            .args(arguments.split(' '))
+            .args(arguments.split_whitespace())
             .current_dir(self.directory.path())
             .output()
             .unwrap();

@@ -9,7 +9,7 @@ pub use planner::memory::{Inputs, MemoryContainer, MemoryFile, MemoryHost};
 
 use super::error::Tail;
 use super::{Connect, Host, HostError, StepFailed};
-use apps::unfinished::{self, Record};
+use apps::records::unfinished::{self, Record};
 use config::receipt::Receipt;
 use facts::history::StoredRecord;
 use facts::{Answer, Facts, FactsQuery, Question};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use apps::reset;
+use apps::drain::reset;
 use config::desired::DesiredHost;
 use config::inventory::{Drain, Rollout};
 use config::receipt::Receipt;

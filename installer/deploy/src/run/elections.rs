@@ -1,7 +1,7 @@
 //! Keeps a run from causing an election that Marathon would not survive.
 
 use super::{HostRun, Mission, Run};
-use apps::marathon_state::{CHECK, obstacle_to_election};
+use apps::health::marathon_state::{CHECK, obstacle_to_election};
 use facts::finding::Finding;
 use facts::running::Program;
 use model::UnitName;

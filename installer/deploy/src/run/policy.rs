@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{HostRun, Run, RunError};
-use apps::store;
+use apps::view::store;
 use config::receipt::Receipt;
 use facts::finding::{Finding, Level};
 use model::HostName;

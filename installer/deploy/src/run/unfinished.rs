@@ -11,7 +11,7 @@ use super::{CannotPlan, HostRun, Mission, Operator, Run, RunError, RunOptions, S
 use crate::event::{Event, Outcome};
 use crate::host::{Connections, HostError};
 use apps::Undo;
-use apps::unfinished::{self, CHECK, Change, Record};
+use apps::records::unfinished::{self, CHECK, Change, Record};
 use facts::finding::{Finding, Level};
 use facts::{FactsQuery, UNFINISHED_DIR};
 use model::diagnostic::{Explanation, few};

@@ -116,11 +116,11 @@ fn only_hosts_whose_condition_holds_are_drained_and_rebooted() {
 }
 
 #[test]
-fn the_first_failures_stop_all_further_reboots() {
+fn the_first_failure_stops_all_further_reboots() {
     let site = Site::new(3, 2);
     site.bench.hosts.all().for_each(|mut host| host.sick = vec!["calico.service".parse().unwrap()]);
     let done = site.reboot("").unwrap();
-    assert_eq!(Vec::from_iter(site.bench.hosts.all().map(|host| host.boots)), [1, 1, 0, 0, 0, 0, 0]);
+    assert_eq!(Vec::from_iter(site.bench.hosts.all().map(|host| host.boots)), [1, 0, 0, 0, 0, 0, 0]);
     assert_eq!([done.of("a1").outcome, done.of("m1").outcome], [Outcome::Failed, Outcome::Skipped]);
 }
 

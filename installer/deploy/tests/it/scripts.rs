@@ -814,7 +814,7 @@ fn facts_leave_out_what_would_take_for_ever_to_read() {
 fn a_drain_starts_an_agent_that_is_not_enabled() {
     let place = Place::new();
     place.program("systemctl", &format!("echo \"$*\" >>{}; [ $1 != is-enabled ]", place.path("calls")));
-    let script = include_str!("../../../apps/src/agent_unit.sh");
+    let script = include_str!("../../../apps/src/drain/agent_unit.sh");
     assert!(place.shell(script, &["start", "a.service"]).status().unwrap().success());
     assert!(place.read("calls").ends_with("start -- a.service\n"), "{}", place.read("calls"));
 }

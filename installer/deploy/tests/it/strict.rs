@@ -224,10 +224,10 @@ fn a_reset_kills_a_container_with_a_volume_on_a_sites_agent_only_with_consent() 
         with_returning_agent(&bench, &mut desired);
         bench.skip.extend([CHECK].into_iter().chain(is_accepted.then_some("volumes")));
         let list = desired[1].facts.iter().find(|fact| fact.name.as_str() == "docker_tasks").unwrap();
-        let [volumes, tasks] = apps::reset::resident_questions(list.script.to_string());
+        let [volumes, tasks] = apps::drain::reset::resident_questions(list.script.to_string());
         let directory = Some("/var/lib/mesos/volumes/roles/db/db#data#1");
         for (question, text) in
-            [(volumes, Some("1 db#data#1")), (tasks, containers), (apps::reset::question(), directory)]
+            [(volumes, Some("1 db#data#1")), (tasks, containers), (apps::drain::reset::question(), directory)]
         {
             let facts::Question::Script(script) = question else { panic!("it is no script") };
             bench.hosts.host("a").lines.extend(text.map(|text| (script, text.to_owned())));

@@ -100,6 +100,9 @@ fn add_process(running: &mut Running, process: &Items<'_>, inherited: &Settings)
     if process.0.contains_key("process") || running.services.contains_key(&program) && !is_own {
         return;
     }
+    if unit.is_none() {
+        running.strays.entry(program).or_insert_with(|| starter(process));
+    }
     let mut variables = match program {
         Program::ZooKeeper => assignments(process.text("configuration").lines()),
         _ => assignments(process.text("environment").split('\0')),

@@ -400,7 +400,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
         judge: Judge::Engine,
     },
     BuiltIn {
-        name: apps::marathon_state::CHECK.name,
+        name: apps::health::marathon_state::CHECK.name,
         about: "Marathon can load its tasks, if the run restarts or stops Marathon, ZooKeeper or a Mesos master",
         looks_at: "Marathon's applications and tasks",
         why: "after the election, Marathon would launch and replace no task",

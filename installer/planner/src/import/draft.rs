@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::ensembles::Ensembles;
+use super::options::Options;
 use super::site::SiteHost;
 use crate::omitted::Protection;
 use crate::takeover::{Line, quoted};
@@ -12,18 +13,6 @@ use config::roles::{Catalogue, Scope};
 const KEPT_OFF: &str = "
 # The running cluster is missing protections, which the following lines keep off. After the first `apply`, turn them on
 # one at a time: docs/security.md#turning-protections-on";
-
-#[derive(Debug, Clone, Copy, Default)]
-pub struct Options<'a> {
-    pub calico_only: bool,
-    /// Whether agents get the tool's own role, however they run now.
-    pub replaces_agents: bool,
-    /// The path of the inventory's JSON schema.
-    pub schema: &'a str,
-    /// The SSH user and port that the operator gave.
-    pub user: Option<&'a str>,
-    pub port: Option<u16>,
-}
 
 pub(super) struct Draft<'a> {
     pub(super) options: Options<'a>,

@@ -5,13 +5,14 @@
 
 mod draft;
 mod ensembles;
+mod options;
 mod release;
 mod roles;
 mod settings;
 mod site;
 mod unmanaged;
 
-pub use draft::Options;
+pub use options::Options;
 pub use site::{Site, SiteHost};
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -18,15 +18,15 @@ const HELP: &str = "Do not stop these daemons or change how they start: that los
 /// Why the tool cannot take over a program on a host; `None` if it can, or if the program does not run there.
 pub(crate) fn obstacle(running: &Running, program: Program) -> Option<String> {
     if let Some(how) = running.strays.get(&program) {
-        return Some(format!("{program} runs {how} instead of as {}", program.unit()));
+        return Some(format!("{program} runs {how}, not as {}", program.unit()));
     }
     let Some(service) = running.services.get(&program) else {
         return Some(format!("{program} runs in the container `{}`", running.containers.get(&program)?.name));
     };
-    if matches!(program, Program::CalicoNode | Program::CalicoLibnetwork) {
-        None
-    } else if service.unit.as_ref().is_none_or(|unit| unit.as_str() != program.unit()) {
-        Some(format!("{program} does not run as {}", program.unit()))
+    // Calico's programs are always containers.
+    let unit = service.unit.as_ref()?;
+    if unit.as_str() != program.unit() {
+        Some(format!("{program} runs in {unit}, not as {}", program.unit()))
     } else if !service.is_packaged {
         Some(format!("{program} does not run from a known package, as that package's user"))
     } else if program == Program::Etcd && running.calico.is_none() && running.unread_etcd.is_empty() {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::Component;
-use apps::balancer;
+use apps::review::balancer;
 use apps::view::apps_question;
 use config::resolve::{Cluster, ClusterHost};
 use facts::finding::{Finding, Level, NamedCheck};

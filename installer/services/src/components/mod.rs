@@ -1,7 +1,5 @@
 //! Logic for individual components, with one file per component. It covers `verify` checks that a role file's rules
 //! cannot express, and procedures such as drains, whose steps depend on the responses of services.
-//!
-//! Everything else about a component is defined in its role file, its templates and its RPM spec.
 
 mod marathon_lb;
 mod mesos_agent;

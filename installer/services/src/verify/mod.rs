@@ -13,7 +13,8 @@ mod sessions;
 use std::time::Duration;
 
 use crate::{components, task_path};
-use apps::{health, store};
+use apps::health;
+use apps::view::store;
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
 use config::roles::Catalogue;
@@ -28,7 +29,7 @@ const OF_HOSTS: [NamedCheck; 4] = [
     NamedCheck { name: "reachable", about: "the tool can connect to the host and gather its facts" },
     NamedCheck { name: "services-healthy", about: "all units are running and pass their health checks" },
     NamedCheck { name: "no-drift", about: "packages, files, settings and units match the inventory" },
-    apps::unfinished::CHECK,
+    apps::records::unfinished::CHECK,
 ];
 
 /// The name of every `verify` check, including those that use test tasks, with a description of what it verifies.

@@ -1,5 +1,6 @@
 //! Follows `docs/existing-clusters.md` on the cluster of `scripts/handmade`, which the tool did not install.
 
+mod generated;
 mod refusals;
 
 use std::process::Command;

@@ -2,9 +2,9 @@
 
 use super::databases::{CORRUPT, Databases, State};
 use super::*;
-use crate::volume_file::Index;
 use crate::volumes::health::findings;
 use crate::volumes::recovery::Choice;
+use crate::volumes::volume_file::Index;
 
 const DB: &str = "/db";
 const LARGER: &str = "/larger";

@@ -3,7 +3,7 @@ use super::*;
 /// Two instances, whose replacement by `bad` does not finish.
 fn after_a_bad_version(bad: &Value) -> Model {
     let mut model = Model::running(&app("good", 2, 1.0));
-    assert_outcome(&model.launch(bad, PLAIN), AppOutcome::Waiting, "with the previous file undoes it");
+    assert_outcome(&model.launch(bad, PLAIN), AppOutcome::Waiting, "`apps rollback` undoes it");
     model
 }
 

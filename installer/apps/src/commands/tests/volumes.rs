@@ -1,6 +1,6 @@
 use super::*;
-use crate::api::AppState;
 use crate::health;
+use crate::marathon::api::AppState;
 
 const OLD: &str = "shop_app.001";
 

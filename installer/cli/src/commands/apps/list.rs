@@ -8,9 +8,9 @@ use super::show;
 use crate::commands::{Common, Exit, Failure};
 use crate::line::Answer;
 use crate::report::{json_line, print, show_apps, show_table};
-use apps::api::{AppState, Task};
 use apps::commands::CommandError;
 use apps::inspect::ends::End;
+use apps::marathon::api::{AppState, Task};
 use apps::view::View;
 use config::resolve::Cluster;
 

@@ -10,7 +10,7 @@ use crate::support::dash::{self, DASH};
 use crate::support::hosts::Prepared;
 use crate::support::load::check_output;
 use apps::commands::{self, AppOutcome, FileOptions};
-use apps::volume_file::Index;
+use apps::volumes::volume_file::Index;
 use local::Unfinished;
 use model::diagnostic::Explanation;
 

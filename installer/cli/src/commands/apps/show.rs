@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use crate::line::Answer;
 use crate::report::{Paint as _, Reporter, eprintln, indented, json_line, println, show_verbatim};
-use apps::api::AppState;
 use apps::commands::{AppOutcome, Outcome};
 use apps::health::Condition;
+use apps::marathon::api::AppState;
 use apps::view::View;
 use apps::{Blocked, Event, Output};
 use config::resolve::Cluster;

@@ -44,7 +44,7 @@ fn the_readmes_way_to_a_lab_is_that_of_the_quick_start() {
         Vec::from_iter(blocks.flat_map(|block| block.shown()).map(|shown| shown.command))
     };
     let tested = commands(Page::read("docs/quick-start.md".as_ref()));
-    let shown = commands(Page::read("README.md".as_ref()).section("a-lab-without-rust"));
+    let shown = commands(Page::read("README.md".as_ref()).section("a-lab-step-by-step"));
     assert!(shown.last().unwrap().contains("--tasks"));
     for command in shown {
         assert!(tested.iter().any(|tested| tested.starts_with(&command)), "{command}");

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{MASTERS, World, http, text};
-use apps::api::Call;
+use apps::marathon::api::Call;
 
 /// A task that has run since this second of 1970. It is judged at the 59th.
 fn task(id: &str, host: &str, address: &str, second: u8) -> Value {

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{MASTERS, World, http, text};
-use apps::api::Call;
+use apps::marathon::api::Call;
 use apps::{AppDefinition, health, warnings};
 use facts::finding::{Finding, Level};
 

@@ -1,6 +1,6 @@
 //! A missing mount is not taken for lost data, and a reset respects mounts and volumes.
 
-use apps::reset;
+use apps::drain::reset;
 use apps::volumes::Threat;
 use config::desired::MOUNTS_DROP_IN;
 use deploy::host::memory::MemoryHost;

@@ -23,6 +23,9 @@ fn paths_that_root_cannot_change_exclude_a_host_whose_plan_changes_them() {
     );
 }
 
+/// Mesos' own isolator for PID namespaces is refused where the tool cannot complete it.
+const SHARED_PIDS: &str = "vars.mesos_agent_isolation = ['cgroups/cpu', 'cgroups/mem']\n";
+
 #[test]
 fn docker_and_what_is_provided_must_be_neither_too_old_nor_too_new() {
     for (version, found) in
@@ -36,7 +39,7 @@ fn docker_and_what_is_provided_must_be_neither_too_old_nor_too_new() {
     }
     // Only with this flag does the agent call Docker without the wrapper that shortens the version.
     let provided = INVENTORY.replace("repo = \"dist\"", "repo = \"dist\", provided = [\"docker\"]");
-    for flag in ["", "vars.mesos_agent_flags.docker_mesos_image = 'mesos'"] {
+    for flag in ["", &format!("{SHARED_PIDS}vars.mesos_agent_flags.docker_mesos_image = 'mesos'")] {
         let mut bench = Bench::with(&format!("{provided}{flag}"));
         for (version, is_read) in [
             ("20.10.24", true),
@@ -50,8 +53,9 @@ fn docker_and_what_is_provided_must_be_neither_too_old_nor_too_new() {
             assert_eq!(!bench.findings().contains(&excluded), is_read, "{version}: {}", bench.findings());
         }
     }
-    let mut bench =
-        Bench::with(&INVENTORY.replace("repo = \"dist\"", "repo = \"dist\", provided = [\"mesos\"]"));
+    let mut bench = Bench::with(
+        &(INVENTORY.replace("repo = \"dist\"", "repo = \"dist\", provided = [\"mesos\"]") + SHARED_PIDS),
+    );
     bench.facts("m1").packages.insert("mesos".parse().unwrap(), installed("mesos-0.24.1-1.x86_64"));
     bench.facts("a1").packages.insert("mesos".parse().unwrap(), installed("mesos-1.11.0-1.x86_64"));
     insta::assert_snapshot!(bench.findings());
@@ -117,8 +121,9 @@ fn modules_must_fit_and_be_there() {
 
 #[test]
 fn hosts_with_a_later_mesos_are_told_what_does_not_work() {
-    let mut bench =
-        Bench::with(&INVENTORY.replace("repo = \"dist\"", "repo = \"dist\", provided = [\"mesos\"]"));
+    let mut bench = Bench::with(
+        &(INVENTORY.replace("repo = \"dist\"", "repo = \"dist\", provided = [\"mesos\"]") + SHARED_PIDS),
+    );
     for (version, is_told) in [("0.28.2", false), ("1.0.0", true)] {
         for host in ["m1", "a1"] {
             bench

@@ -1,6 +1,6 @@
 //! The persistent volumes of agents that a restore goes on without.
 
-use apps::api::Call;
+use apps::marathon::api::Call;
 use apps::volumes;
 use serde_json::json;
 

@@ -356,7 +356,7 @@ fn an_unknown_layout_is_the_only_finding() {
     for (recorded, reason) in [
         (
             &[("mesos-slave.service", "mesos-agent.service")][..],
-            "instead of mesos-slave.service on agent-1, agent-2",
+            "not as mesos-slave.service on agent-1, agent-2",
         ),
         (&[("/opt/mesosphere/zookeeper", "/opt/zookeeper")], "zookeeper does not run from a known package"),
         (&[(r#"{"node":"#, r#"{"other":"#)], "etcd has none of Calico's records"),
@@ -380,7 +380,7 @@ fn an_agent_that_stays_the_sites_needs_the_known_layout_too() {
         ]";
     let recorded = [("mesos-slave.service", "mesos-agent.service")];
     let found = planned_on(&recorded, &[(&INVENTORY, hosts)], |_| {}, |it| problems(it, "layout"));
-    assert!(found.contains("instead of mesos-slave.service on agent-1, agent-2"), "{found}");
+    assert!(found.contains("not as mesos-slave.service on agent-1, agent-2"), "{found}");
 }
 
 #[test]

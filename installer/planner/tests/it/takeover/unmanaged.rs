@@ -55,7 +55,7 @@ fn unknown_layouts_are_refused_with_all_reasons_or_stay_external() {
         site(&[("mesos-slave.service", "mesos-agent.service"), ("/usr/bin/marathon", "/opt/marathon.jar")]);
     let error = import(&unknown, &Options::default(), &Data::built_in()).unwrap_err();
     let reasons = "marathon does not run from a known package, as that package's user on master-1; \
-         mesos-agent runs in mesos-agent.service instead of as mesos-slave.service on agent-1, agent-2";
+         mesos-agent runs in mesos-agent.service, not as mesos-slave.service on agent-1, agent-2";
     assert!(error.message.ends_with(reasons), "{error}");
     let error = import(&unknown, &Options { calico_only: true, ..Options::default() }, &Data::built_in());
     assert!(error.unwrap_err().message.contains("cluster: mesos-agent runs in mesos-agent.service"));
@@ -74,7 +74,9 @@ fn unknown_layouts_are_refused_with_all_reasons_or_stay_external() {
 fn daemons_under_a_supervisor_are_an_unknown_layout_whose_agents_can_be_replaced() {
     let units =
         ["mesos-master", "marathon", "mesos-slave"].map(|name| format!(r#"["unit", "{name}.service"]"#));
-    let site = site(&units.each_ref().map(|unit| (unit.as_str(), r#"["stray", "supervisor.service"]"#)));
+    let site = site(
+        &units.each_ref().map(|unit| (unit.as_str(), r#"["stray", "supervisor.service"], ["user", "root"]"#)),
+    );
     let attempt = |calico_only, replaces_agents| {
         import(&site, &Options { calico_only, replaces_agents, ..Options::default() }, &Data::built_in())
     };

@@ -33,7 +33,7 @@ pub(crate) struct Endpoint {
 
 /// Builds the query that reads the Calico endpoints of all hosts from etcd. Returns `None` if `host` is not one of the
 /// hosts that run this query.
-pub(super) fn endpoints_question(
+pub(crate) fn endpoints_question(
     cluster: &Cluster,
     host: &ClusterHost,
     desired: &DesiredHost,
@@ -43,13 +43,13 @@ pub(super) fn endpoints_question(
 
 /// Extracts the Calico endpoints of all hosts from the responses in `proof`. Returns `None` if no host could read them
 /// from etcd.
-pub(super) fn endpoints(proof: &Proof<'_>) -> Option<Vec<Endpoint>> {
+pub(crate) fn endpoints(proof: &Proof<'_>) -> Option<Vec<Endpoint>> {
     values(proof, HOSTS).map(endpoints_among)
 }
 
 /// Extracts the Calico endpoints from etcd's response for the directory `/calico/v1/host`. Empty if that directory does
 /// not exist.
-pub(super) fn endpoints_in(answer: &str) -> Vec<Endpoint> {
+pub(crate) fn endpoints_in(answer: &str) -> Vec<Endpoint> {
     values_in(answer, HOSTS).map(endpoints_among).unwrap_or_default()
 }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::view::{Agent, App, Resources, Task};
+use crate::view::{Agent, App, Resources, Task};
 use model::diagnostic::quantity;
 
 /// Checks whether other agents can take over the tasks of `app` that are about to be killed. `ended` selects those
@@ -46,7 +46,7 @@ pub(crate) fn relaunched(
 /// Checks whether any of the candidate `agents`, active or not, can accept another task of `app`. Returns the reason if
 /// none can, and `None` otherwise. `all` lists every agent of the cluster, and is used to count the app's existing
 /// tasks against its constraints.
-pub(super) fn placement_failure(app: &App, agents: &[&Agent], all: &[Agent]) -> Option<String> {
+pub(crate) fn placement_failure(app: &App, agents: &[&Agent], all: &[Agent]) -> Option<String> {
     let live: Vec<&Task> = app.live_tasks().collect();
     let rules = rules_beside(app, &live, all);
     let mut open: Vec<&Agent> = agents.iter().copied().filter(|agent| has_role(app, agent)).collect();
@@ -249,8 +249,8 @@ impl<'a> Rule<'a> {
 mod tests {
     use serde_json::json;
 
-    use super::super::view::tests::typed;
     use super::*;
+    use crate::view::tests::typed;
 
     /// The obstacle to moving the tasks off agent `a`, for an application with `keys` and one task on each agent in
     /// `hosts`.

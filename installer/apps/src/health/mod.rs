@@ -2,15 +2,20 @@
 //!
 //! A cluster problem fails a check. A problem caused by the application itself is only a warning.
 
+pub(crate) mod addresses;
+pub(crate) mod framework;
+pub mod marathon_state;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-pub use super::condition::Condition;
+pub use crate::view::condition::Condition;
 
-use super::condition::Obstacle;
-use super::view::{App, Master, Task, View, task_names};
-use super::view::{Shortages, replicas};
-use super::{addresses, framework, marathon_state, store, volumes};
+use crate::view::condition::Obstacle;
+use crate::view::store;
+use crate::view::{App, Master, Task, View, task_names};
+use crate::view::{Shortages, replicas};
+use crate::volumes;
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
 use facts::Question;

@@ -10,12 +10,12 @@ use std::fmt;
 use serde::Deserialize as _;
 use serde_json::{Map, Value, json};
 
-use super::AppDefinition;
-use super::api::Call;
-use super::file::{STATUS, put_below};
-use super::places;
-use super::view::{Agent, App};
-use super::volumes::{Holder, blocks_deployment};
+use crate::AppDefinition;
+use crate::definition::file::{STATUS, put_below};
+use crate::marathon::api::Call;
+use crate::view::places;
+use crate::view::{Agent, App};
+use crate::volumes::{Holder, blocks_deployment};
 use config::resolve::Cluster;
 use model::diagnostic::{Explanation, shortened};
 
@@ -415,7 +415,7 @@ mod tests {
 
     #[test]
     fn what_marathon_shows_does_not_differ_from_itself() {
-        let mut files = super::super::Definitions::default();
+        let mut files = crate::Definitions::default();
         files.add(current()).unwrap();
         assert_eq!(Update { wanted: &files.apps[0], current: &current() }.difference(), Vec::<String>::new());
     }

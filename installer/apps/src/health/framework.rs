@@ -8,16 +8,16 @@ use config::resolve::Cluster;
 use facts::finding::{Finding, NamedCheck};
 use model::diagnostic::shortened;
 
-use super::view::Master;
+use crate::view::Master;
 
-pub(super) const CHECK: NamedCheck = NamedCheck {
+pub(crate) const CHECK: NamedCheck = NamedCheck {
     name: "marathon-framework",
     about: "Marathon is registered on the elected master with its configured role and user",
 };
 
 /// Checks that the Mesos role and user in the inventory's Marathon options match those that the master has registered
 /// for Marathon. Returns `None` if there is nothing to compare.
-pub(super) fn finding(cluster: &Cluster, master: &Master) -> Option<Finding> {
+pub(crate) fn finding(cluster: &Cluster, master: &Master) -> Option<Finding> {
     let vars = &cluster.with_role("marathon").next()?.vars;
     let name = vars.get("marathon_framework_name")?.as_str()?;
     let framework = master.frameworks.iter().find(|framework| framework.active && framework.name == name)?;

@@ -9,13 +9,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use super::store::Endpoint;
-use super::view::{Master, Network, Task, View};
+use crate::view::store::Endpoint;
+use crate::view::{Master, Network, Task, View};
 use facts::finding::{Finding, Level};
 use facts::proof::Proof;
 use model::diagnostic::{few, quantity, shortened};
 
-pub(super) const HELD: &str = "addresses-held";
+pub(crate) const HELD: &str = "addresses-held";
 
 /// A task younger than this is not reported for a missing Calico endpoint. Hosts are not all queried at the same
 /// moment, so etcd may have responded before the endpoint existed.
@@ -27,7 +27,7 @@ const MOST: usize = 20;
 
 /// Runs two checks on task addresses. Each running task whose address is in Calico's IP pool must have a Calico
 /// endpoint. No address may be assigned twice.
-pub(super) fn held(proof: &Proof<'_>, view: &View, master: &Master) -> Vec<Finding> {
+pub(crate) fn held(proof: &Proof<'_>, view: &View, master: &Master) -> Vec<Finding> {
     let declared = &proof.cluster.policy;
     let Some(endpoints) = view.endpoints.as_ref().filter(|_| declared.host.is_some()) else {
         return Vec::new();

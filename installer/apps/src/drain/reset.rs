@@ -7,8 +7,8 @@ use facts::{Answer, Question};
 use model::HostName;
 use model::diagnostic::{commas, quantity, shortened};
 
-use super::view::{app_of, task_names};
-use super::volumes::{self, CHECK};
+use crate::view::{app_of, task_names};
+use crate::volumes::{self, CHECK};
 
 /// The script that prints the directory of each persistent volume on an agent. Volumes that Marathon has released are
 /// included, since their data can still be recovered.

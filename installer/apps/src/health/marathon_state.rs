@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::api::Info;
+use crate::definition::volume_ids::{self, fatal_character};
 use crate::hosts::{Hosts, PAUSE};
 use crate::marathon::ATTEMPTS;
+use crate::marathon::api::Info;
 use crate::view::read;
-use crate::volume_ids::{self, fatal_character};
 use config::resolve::{Cluster, ClusterHost};
 use facts::finding::{Finding, NamedCheck};
 use facts::proof::Proof;

@@ -16,9 +16,9 @@ const DIRECTORY: &str = "templates/apps";
 /// All sample applications, with the templates for their Marathon definitions.
 #[derive(Debug, Clone)]
 pub struct Catalogue {
-    pub(super) samples: Vec<Sample>,
-    pub(super) templates: BTreeMap<String, Template>,
-    pub(super) probe: String,
+    pub(crate) samples: Vec<Sample>,
+    pub(crate) templates: BTreeMap<String, Template>,
+    pub(crate) probe: String,
 }
 
 /// A sample application, as defined in `apps.toml`.
@@ -48,7 +48,7 @@ struct File {
 
 impl Sample {
     /// Checks that this Marathon version can run the sample. The error explains why it cannot.
-    pub(super) fn fits(&self, version: &Version) -> Result<(), String> {
+    pub(crate) fn fits(&self, version: &Version) -> Result<(), String> {
         let early = self.since.as_ref().is_some_and(|since| version < since);
         let late = self.until.as_ref().is_some_and(|until| version >= until);
         if early || late {
@@ -118,7 +118,7 @@ impl Catalogue {
 
     /// The shell command for the probe program, which sample tasks run to test their connections.
     pub fn probe_command(&self) -> String {
-        super::probe_command(&self.probe)
+        crate::probe_command(&self.probe)
     }
 
     /// All sample applications, in the order in which `apps.toml` lists them.

@@ -4,8 +4,8 @@
 //! tool must enforce the dependencies itself. A group ID in a dependency stands for all apps below that group, as in
 //! `applicationDependencies` of Marathon's Group.scala.
 
-use super::AppDefinition;
-use super::definition::parts_of_id;
+use crate::AppDefinition;
+use crate::definition::parts_of_id;
 use model::diagnostic::{Explain, Explanation, commas};
 
 /// Pairs of app or group IDs, where the first depends on the second.
@@ -29,7 +29,7 @@ impl Explain for Cycle {
 impl Dependencies {
     /// Records that the app or group `id` depends on the app or group `needed`. `needed` is an absolute ID, or an ID
     /// relative to `id`.
-    pub(super) fn add(&mut self, id: &str, needed: &str) {
+    pub(crate) fn add(&mut self, id: &str, needed: &str) {
         let needed = if needed.starts_with('/') { needed.to_owned() } else { format!("{id}/{needed}") };
         self.0.push((as_prefix(id), as_prefix(&needed)));
     }

@@ -1,9 +1,16 @@
 //! Validates app definitions before they are sent to Marathon, and reports all errors at once.
 
+pub(crate) mod dependencies;
+pub(crate) mod file;
+pub(crate) mod keys;
+pub(crate) mod references;
+pub(crate) mod version;
+pub(crate) mod volume_ids;
+
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{Reference, is_from, keys, volume_ids};
+use crate::{Reference, is_from};
 use model::Version;
 use model::diagnostic::{Explain, Explanation, closest, quantity};
 use policy::{Group, Kind};

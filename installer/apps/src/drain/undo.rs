@@ -5,19 +5,19 @@ use std::time::Duration;
 use serde_json::json;
 use transport::Command;
 
-use crate::api::{AppState, Call};
 use crate::hosts::{Hosts, PAUSE};
 use crate::marathon::Marathon;
+use crate::marathon::api::{AppState, Call};
+use crate::records::unfinished::{self, Change, Record, Scaled};
 use crate::records::{self, UNFINISHED};
 use crate::tasks;
-use crate::unfinished::{self, Change, Record, Scaled};
 use crate::view::is_plain;
 use config::resolve::Cluster;
 use model::diagnostic::{Explanation, few};
 use model::{HostName, UnitName};
 
 /// The shell script that stops or starts the systemd unit of a Mesos agent.
-pub(super) const AGENT_UNIT: &str = include_str!("agent_unit.sh");
+pub(crate) const AGENT_UNIT: &str = include_str!("agent_unit.sh");
 
 /// How many times the tool tries to restore an application's instance count after a drain.
 const ATTEMPTS: usize = 5;
@@ -53,7 +53,7 @@ impl Undo {
 
     /// Stores the record of a temporary change on `record.host`. A record about scaled-down applications is also stored
     /// on the Marathon hosts, and the call fails unless at least one of them has stored it.
-    pub(super) fn record(&self, record: &Record, hosts: &mut dyn Hosts) -> Result<(), Explanation> {
+    pub(crate) fn record(&self, record: &Record, hosts: &mut dyn Hosts) -> Result<(), Explanation> {
         let (mut stored, mut error) = (Vec::new(), None);
         for host in self.holders(record) {
             match records::execute(hosts, host, record.store()) {
@@ -68,7 +68,7 @@ impl Undo {
 
     /// Removes all copies of a record. The copy on the host that the record is about is removed last. Errors are
     /// ignored, because a leftover copy is harmless and the next run removes it.
-    pub(super) fn forget(&self, record: &Record, hosts: &mut dyn Hosts) {
+    pub(crate) fn forget(&self, record: &Record, hosts: &mut dyn Hosts) {
         for host in Vec::from_iter(self.holders(record)).into_iter().rev() {
             let _ = records::execute(hosts, host, record.remove());
         }
@@ -140,7 +140,7 @@ impl Undo {
 
     /// Scales `apps` back to their instance counts from before the drain. Skips applications that someone else has
     /// scaled since.
-    pub(super) fn scale_back(
+    pub(crate) fn scale_back(
         &self,
         apps: &[Scaled],
         undone: &mut Undone,

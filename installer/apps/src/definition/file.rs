@@ -3,14 +3,15 @@
 
 use serde_json::{Map, Value};
 
-use super::definition::parse_id;
-use super::references::placeholder_warnings;
-use super::{AppDefinition, BadDefinition, Dependencies, keys};
+use crate::definition::keys;
+use crate::definition::parse_id;
+use crate::definition::references::placeholder_warnings;
+use crate::{AppDefinition, BadDefinition, Dependencies};
 use model::diagnostic::{Explanation, closest};
 
 /// The status keys that Marathon adds to the apps in its responses. They are stripped, since Marathon treats a request
 /// with `version` as a rollback to that version.
-pub(super) const STATUS: [&str; 11] = [
+pub(crate) const STATUS: [&str; 11] = [
     "deployments",
     "lastTaskFailure",
     "readinessCheckResults",
@@ -147,7 +148,7 @@ fn ignored(key: &str, owner: &str) -> String {
 }
 
 /// Prefixes a relative ID with the ID of its parent group.
-pub(super) fn put_below(id: &mut Value, parent: &str) {
+pub(crate) fn put_below(id: &mut Value, parent: &str) {
     if let Value::String(id) = id
         && !(parent.is_empty() || id.is_empty() || id.starts_with('/'))
     {

@@ -12,10 +12,14 @@ mod before_reset;
 mod dispensable;
 mod downtime;
 mod in_place;
+pub(crate) mod procedure;
+pub(crate) mod reliance;
+pub mod reset;
 mod resident;
 mod serving;
 #[cfg(test)]
 mod tests;
+pub(crate) mod undo;
 
 pub use before_reset::before_reset;
 pub use downtime::{last_failures, unknown_applications};
@@ -29,21 +33,21 @@ use transport::Command;
 
 use self::access::Access;
 use self::downtime::{CHECK_APPS, MAKE_ROOM};
+use self::procedure::{Drains, Outage, Procedure, ServiceOnHost, Stop};
+use self::undo::AGENT_UNIT;
 use crate::event::Event;
 use crate::hosts::Hosts;
-use crate::places;
-use crate::procedure::{Drains, Outage, Procedure, ServiceOnHost, Stop};
-use crate::undo::AGENT_UNIT;
-use crate::unfinished::{Change, Record};
+use crate::records::unfinished::{Change, Record};
+use crate::view::places;
 use crate::view::{Agent, App, Network, Resources, Task, View, task_names};
 use facts::Question;
 use model::diagnostic::{Explanation, beginning, commas, few, write_duration};
 use model::{HostName, UnitName};
 
-const LEAVE: &str = include_str!("leave.sh");
+const LEAVE: &str = include_str!("../leave.sh");
 
 /// The script for the step that starts a drained agent after Docker's restart.
-pub const RESUME: &str = include_str!("drain/resume.sh");
+pub const RESUME: &str = include_str!("resume.sh");
 
 /// The time allowed for the masters and Marathon to recover after a restart.
 const SETTLES: Duration = Duration::from_secs(60);

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::is_from;
+use crate::is_from;
 use model::Version;
 use model::diagnostic::closest;
 
@@ -55,7 +55,7 @@ fn names(known: &'static str) -> impl Iterator<Item = &'static str> {
 }
 
 /// The top-level keys that any version reads.
-pub(super) fn of_app() -> impl Iterator<Item = &'static str> {
+pub(crate) fn of_app() -> impl Iterator<Item = &'static str> {
     names(KEYS[0].1)
 }
 
@@ -101,13 +101,13 @@ fn is_comment(key: &str) -> bool {
 }
 
 /// Returns the path of each unknown key that resembles a known one, together with that known key.
-pub(super) fn misspelt(app: &Value) -> Vec<(String, &'static str)> {
+pub(crate) fn misspelt(app: &Value) -> Vec<(String, &'static str)> {
     let unknown = given(app).into_iter().filter(|it| names(it.known).all(|name| name != it.key));
     unknown.filter_map(|it| Some((it.path, closest(it.key, names(it.known))?))).collect()
 }
 
 /// Returns the path of each key that this version would drop, with what to write instead.
-pub(super) fn dropped(app: &Value, marathon: &Version) -> Vec<(String, &'static str)> {
+pub(crate) fn dropped(app: &Value, marathon: &Version) -> Vec<(String, &'static str)> {
     let is_read = |Given { key, known, .. }: &Given<'_>| {
         known.split(' ').any(|entry| {
             let Some((name, versions)) = entry.split_once(':') else { return entry == *key };

@@ -1,7 +1,7 @@
 //! Finds the applications that rely on a setting of the cluster.
 
-use super::places::meets_constraints;
-use super::view::{Agent, App, Network};
+use crate::view::places::meets_constraints;
+use crate::view::{Agent, App, Network};
 use config::resolve::{Cluster, ClusterHost};
 
 /// Something that a change takes away from applications.

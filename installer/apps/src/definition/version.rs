@@ -3,7 +3,7 @@
 use model::Version;
 
 /// How this Marathon version specifies a Docker container's network: `networks`, `user` or `parameters`.
-pub(super) fn networks(marathon: &Version) -> &'static str {
+pub(crate) fn networks(marathon: &Version) -> &'static str {
     match () {
         () if is_from(marathon, "1.5") => "networks",
         () if is_from(marathon, "1.2") => "user",
@@ -17,7 +17,7 @@ pub(crate) fn is_from(marathon: &Version, first: &str) -> bool {
 }
 
 /// Parses a version as Marathon reports it, with or without a leading `v`.
-pub(super) fn said(text: &str) -> Option<Version> {
+pub(crate) fn said(text: &str) -> Option<Version> {
     text.trim().trim_start_matches('v').parse().ok()
 }
 

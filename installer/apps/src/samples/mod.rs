@@ -1,5 +1,8 @@
 //! Renders the definitions of the sample applications for a particular cluster and Marathon version.
 
+pub(crate) mod catalogue;
+pub(crate) mod probe;
+
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
@@ -7,7 +10,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::{AppDefinition, Catalogue, Sample, version};
+use crate::definition::version;
+use crate::{AppDefinition, Catalogue, Sample};
 use config::resolve::{Cluster, ClusterHost};
 use data::template::{Shape, Template};
 use model::diagnostic::{Diagnostic, Diagnostics};

@@ -1,10 +1,12 @@
 //! The Marathon client. Each request is sent from a Marathon host, since only those have the password.
 
+pub mod api;
+
 use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::api::{ApiError, Call, Info};
+use self::api::{ApiError, Call, Info};
 use crate::definition::parse_id;
 use crate::hosts::{Hosts, PAUSE};
 use crate::view::{App, is_plain};

@@ -1,6 +1,9 @@
 //! The store for unfinished work: one file for each record, in a directory on the hosts. A record is durable before the
 //! change that it describes is made, so that a run from any machine can finish or undo that change.
 
+pub mod history;
+pub mod unfinished;
+
 use std::time::Duration;
 
 use transport::Command;

@@ -5,11 +5,15 @@
 //! master and etcd, plus one for volumes. Only the fields that the tool evaluates are kept.
 
 mod app;
+pub(crate) mod condition;
 mod master;
+pub(crate) mod places;
 pub(crate) mod replicas;
 mod restarts;
 mod shortage;
 pub(crate) mod standings;
+pub mod store;
+pub(crate) mod unreachable;
 
 pub use app::App;
 pub(crate) use app::{Failure, Network, Task};
@@ -24,8 +28,8 @@ use jiff::Timestamp;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::store::{self, Endpoint};
-use super::{history, unfinished};
+use self::store::Endpoint;
+use crate::records::{history, unfinished};
 use config::desired::{DesiredHost, HealthCheck, Probe};
 use config::resolve::{Cluster, ClusterHost};
 use facts::proof::{Asked, Proof};

@@ -5,8 +5,8 @@
 
 use serde_json::Value;
 
-use crate::advice::networks;
 use crate::definition::items;
+use crate::review::advice::networks;
 use crate::{AppDefinition, Event};
 use config::resolve::{Cluster, ClusterHost};
 use model::diagnostic::{Explanation, commas};

@@ -2,9 +2,9 @@
 
 use serde_json::Value;
 
-use super::AppDefinition;
-use super::definition::items;
-use super::view::marathon_role;
+use crate::AppDefinition;
+use crate::definition::items;
+use crate::view::marathon_role;
 use config::resolve::Cluster;
 use model::diagnostic::closest;
 use policy::Kind;

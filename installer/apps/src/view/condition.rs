@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use super::places;
-use super::view::standings::Standing;
-use super::view::{Agent, App, Failure, Task, View};
+use crate::view::places;
+use crate::view::standings::Standing;
+use crate::view::{Agent, App, Failure, Task, View};
 use facts::checkpoints::Cause;
 use model::diagnostic::{few, shortened};
 
@@ -48,7 +48,7 @@ pub enum Condition {
 }
 
 /// The reason why Marathon cannot launch a task.
-pub(super) enum Obstacle {
+pub(crate) enum Obstacle {
     /// The application's definition requires something that no agent can provide.
     Definition(String),
     /// The cause is in the cluster, such as a disconnected agent, and may be temporary.
@@ -101,7 +101,7 @@ impl View {
         }
     }
 
-    pub(super) fn condition_of_tasks(&self, app: &App) -> (Condition, Option<String>) {
+    pub(crate) fn condition_of_tasks(&self, app: &App) -> (Condition, Option<String>) {
         let unreachable: Vec<&Task> = app.unreachable_tasks().collect();
         if !unreachable.is_empty() {
             let (tasks, outlook) = (of_its_tasks(&unreachable), self.outlook(app.waits_for_data()));
@@ -191,7 +191,7 @@ impl View {
 
     /// Returns the reason why Marathon cannot launch the tasks that `app` is missing. Returns `None` if no task is
     /// missing, or if no reason is known.
-    pub(super) fn obstacle(&self, app: &App) -> Option<Obstacle> {
+    pub(crate) fn obstacle(&self, app: &App) -> Option<Obstacle> {
         if app.is_paused {
             return None;
         }
@@ -267,13 +267,13 @@ impl View {
         )
     }
 
-    pub(super) fn is_disconnected(&self, task: &Task) -> bool {
+    pub(crate) fn is_disconnected(&self, task: &Task) -> bool {
         let mut agents = self.master.iter().flat_map(|master| &master.agents);
         agents.any(|agent| !agent.active && task.slave_id.as_ref() == Some(&agent.id))
     }
 
     /// Returns the tasks of `app` that Marathon lists as running, but that the Mesos master has no record of.
-    pub(super) fn unknown_tasks<'a>(&'a self, app: &'a App) -> impl Iterator<Item = &'a Task> {
+    pub(crate) fn unknown_tasks<'a>(&'a self, app: &'a App) -> impl Iterator<Item = &'a Task> {
         let is_unknown = |task: &Task| self.master.as_ref().is_some_and(|it| !it.tasks.contains(&task.id));
         app.tasks.iter().filter(move |task| task.is_running() && is_unknown(task))
     }
@@ -301,9 +301,9 @@ fn of_its_tasks(tasks: &[&Task]) -> String {
 mod tests {
     use serde_json::{Value, json};
 
-    use super::super::view::tests::{http, typed};
-    use super::super::view::{Master, volumes_on_agents};
     use super::*;
+    use crate::view::tests::{http, typed};
+    use crate::view::{Master, volumes_on_agents};
 
     /// The UUID part of the ID of a volume that was created in 2022.
     const MADE: &str = "c232ab00-9414-11ec-b3c8-9f6bdeced846";

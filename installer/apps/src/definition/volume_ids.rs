@@ -6,7 +6,7 @@
 use serde::{Deserialize as _, Deserializer};
 use serde_json::Value;
 
-use crate::version::is_from;
+use crate::definition::version::is_from;
 use model::Version;
 
 /// The character that this version cannot parse within the parts of a volume ID.

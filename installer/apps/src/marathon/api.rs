@@ -6,8 +6,8 @@ use std::time::Duration;
 use serde::{Deserialize as _, Serialize};
 use serde_json::{Value, json};
 
-use super::version;
-use super::view::{self, App, Network};
+use crate::definition::version;
+use crate::view::{self, App, Network};
 use config::resolve::Cluster;
 use facts::http_answer;
 use model::Version;

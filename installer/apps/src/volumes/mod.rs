@@ -9,6 +9,7 @@
 pub(crate) mod health;
 pub mod recovery;
 mod scripts;
+pub mod volume_file;
 
 pub use crate::view::standings::Holder;
 pub use scripts::Directory;
@@ -20,8 +21,8 @@ use jiff::Timestamp;
 use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::view::standings::{Entry, Standing};
-use super::view::{App, Task, View, app_of, marathon_role, task_names};
+use crate::view::standings::{Entry, Standing};
+use crate::view::{App, Task, View, app_of, marathon_role, task_names};
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
 use facts::finding::{Finding, Level};
@@ -39,7 +40,7 @@ pub const DIRECTORY_SETTING: &str = "/etc/mesos-slave/work_dir";
 /// The work directory that is searched for volumes if the file [`DIRECTORY_SETTING`] is missing.
 pub const DEFAULT_DIRECTORY: &str = "/var/lib/mesos";
 
-pub(super) const LIST: &str = include_str!("volumes/list.sh");
+pub(super) const LIST: &str = include_str!("list.sh");
 
 /// The script that prints when the Mesos agent got its current agent ID, as a Unix timestamp.
 const ID_SINCE: &str = r#"read -r work </etc/mesos-slave/work_dir && stat -c %Y "$work/meta/slaves/latest""#;
