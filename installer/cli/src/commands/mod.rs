@@ -40,7 +40,7 @@ use crate::support::{dash, examples, help};
 
 /// Returns the closing section of `--help` and of the man page.
 fn after_help() -> String {
-    let statuses = Exit::ALL.map(|exit| format!("  {:<4} {}", exit as u8, exit.meaning()));
+    let statuses = Exit::ALL.map(|exit| format!("  {:<4} {}", exit.status(), exit.meaning()));
     format!("{EXAMPLES}\n\nExit status:\n{}", statuses.join("\n"))
 }
 
@@ -147,7 +147,7 @@ pub fn main() -> ExitCode {
     }
     let result = dash::check(&command, &matches).and_then(|()| run(&cli));
     match result {
-        Ok(Exit::Done) => release_warnings(),
+        Ok(Exit::Done | Exit::Command(_)) => release_warnings(),
         _ => release_all(),
     }
     let status = result.map_or_else(Failure::show, ExitCode::from);

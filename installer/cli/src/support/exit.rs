@@ -11,18 +11,20 @@ use model::diagnostic::{Diagnostics, Explanation};
 /// The exit status of a command; the numbers are part of the interface for scripts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Exit {
-    Done = 0,
+    Done,
     /// At least one host failed.
-    HostFailed = 1,
+    HostFailed,
     /// A usage or inventory error, or a missing input.
-    Usage = 2,
+    Usage,
     /// Changes are pending (`--detailed-exitcode`).
-    ChangesPending = 3,
+    ChangesPending,
     /// The run was refused before any change: a check failed, the operator declined, or the saved plan is out of date.
-    Refused = 4,
+    Refused,
     /// Another run of this tool holds a lock that this run needs.
-    Locked = 5,
-    Interrupted = 130,
+    Locked,
+    Interrupted,
+    /// The status of the operator's own command, in `apps exec` and `apps run`.
+    Command(u8),
 }
 
 impl Exit {
@@ -36,6 +38,19 @@ impl Exit {
         Self::Interrupted,
     ];
 
+    pub const fn status(self) -> u8 {
+        match self {
+            Self::Done => 0,
+            Self::HostFailed => 1,
+            Self::Usage => 2,
+            Self::ChangesPending => 3,
+            Self::Refused => 4,
+            Self::Locked => 5,
+            Self::Interrupted => 130,
+            Self::Command(status) => status,
+        }
+    }
+
     /// Describes the exit status, for `--help` and the reference documentation.
     pub const fn meaning(self) -> &'static str {
         match self {
@@ -46,13 +61,14 @@ impl Exit {
             Self::Refused => "refused before anything was changed",
             Self::Locked => "another run holds the lock",
             Self::Interrupted => "interrupted",
+            Self::Command(_) => "the status of the command",
         }
     }
 }
 
 impl From<Exit> for ExitCode {
     fn from(exit: Exit) -> ExitCode {
-        ExitCode::from(exit as u8)
+        ExitCode::from(exit.status())
     }
 }
 
@@ -96,7 +112,7 @@ impl Failure {
 
     /// The process exit status for this failure, as a number.
     pub(crate) fn status(&self) -> u8 {
-        self.exit as u8
+        self.exit.status()
     }
 
     /// Prints the error as JSON lines: one for each diagnostic, or a single `error` line.

@@ -72,7 +72,7 @@ pub(crate) fn recorded(
         thread.map_err(|error| Failure::usage(local::NoThread::new(error)))?;
         let result = work(&history);
         if history.has_begun() {
-            let status = result.as_ref().map_or_else(Failure::status, |exit| *exit as u8);
+            let status = result.as_ref().map_or_else(Failure::status, |exit| exit.status());
             history.entry.borrow_mut().exit.get_or_insert(status);
             history.entry.borrow_mut().ended = Some(Timestamp::now());
             history.send();

@@ -28,7 +28,7 @@ impl Interrupts {
     }
 
     fn install(&self) -> io::Result<()> {
-        let status = Exit::Interrupted as i32;
+        let status = i32::from(Exit::Interrupted.status());
         let is_repeated = Arc::<AtomicBool>::default();
         for signal in [SIGINT, SIGTERM] {
             // Register the shutdown handler first, so that it tests `is_repeated` before the current signal sets that

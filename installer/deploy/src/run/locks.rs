@@ -13,6 +13,7 @@ const LONGEST_PAUSE: u64 = 4000;
 
 /// Repeats `gather` until no host is locked by another run, or until the timeout. Two waiting runs cannot block each
 /// other, since each releases all its locks and then pauses for a random time.
+#[expect(clippy::disallowed_methods, reason = "waiting on a host would hold the locks of the others")]
 pub(super) fn in_turn<'a>(
     options: &RunOptions<'a>,
     gather: impl Fn() -> Result<Vec<HostRun<'a>>, RunError>,

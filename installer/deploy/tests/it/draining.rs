@@ -161,7 +161,7 @@ fn the_inventory_decides_whether_tasks_are_moved() {
 
     bench.cluster.rollout.drain = Drain::Always;
     // Only Marathon can move the tasks of an agent that stays.
-    bench.cluster.hosts[0].roles.push("marathon".parse().unwrap());
+    bench.cluster.hosts[0].roles[0].value = "marathon".parse().unwrap();
     launch(&bench);
     bench.forget_what_was_done();
     let newer = crate::bench::packages(&[(1, 0), (1, 0), (2, 0)]);

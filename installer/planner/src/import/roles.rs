@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::draft::{Host, Options};
+use super::draft::Host;
 use super::ensembles::Ensembles;
+use super::options::Options;
 use super::site::SiteHost;
 use facts::running::Program;
 

@@ -32,7 +32,7 @@ pub(super) fn run(common: &Common, args: &RunArgs) -> Result<Exit, Failure> {
     })
 }
 
-/// Exits the process with the command's status. Unless the tool itself fails, it adds only warnings to the command's output.
+/// Returns the command's status. Unless the tool itself fails, it adds only warnings to the command's output.
 fn attached(
     common: &Common,
     hosts: &HostArgs,
@@ -61,12 +61,10 @@ fn attached(
                 .attach(attachment)
                 .or_else(|why| if is_output_closed() { Ok(BROKEN_PIPE) } else { Err(why) })?;
             history.set_exit(code as u8);
-            status.set(Some(code));
+            status.set(Some(code as u8));
             Ok(())
         };
         Ok(Vec::from_iter(work(session, prepared, &attach)?))
     })?;
-    let Some(status) = status.get() else { return Ok(exit) };
-    release_warnings();
-    std::process::exit(status)
+    Ok(status.get().map_or(exit, Exit::Command))
 }

@@ -210,7 +210,7 @@ pub(crate) fn exit_statuses() -> String {
          depends on addresses.\n\n| status | meaning |\n|---|---|\n",
     );
     for exit in Exit::ALL {
-        writeln!(page, "| {} | {} |", exit as u8, cell(exit.meaning())).unwrap();
+        writeln!(page, "| {} | {} |", exit.status(), cell(exit.meaning())).unwrap();
     }
     page
 }
