@@ -48,7 +48,8 @@ def on_call(timer: Timer, app: dict[str, object]) -> None:
     timer.time("`apps exec`", "ours apps exec $i /ours/0 -- true", one, rounds=3)
     timer.time("`apps run`", "ours apps run $i /ours/0 -- true", one)
     data = f"head -c {timer.size.megabytes}MB /dev/zero"
-    timer.time_copy("`apps exec`, streaming", f"ours apps exec $i /ours/0 -- {data} | wc -c", Plain("`ssh cat`", f"on agent-1 '{data}' | wc -c"))
+    plain = Plain("`ssh cat`", f"on agent-1 '{data}' | wc -c")
+    timer.time_copy("`apps exec`, streaming", f"ours apps exec $i /ours/0 -- {data} | wc -c", plain)
     timer.time("`apps scale`", "ours apps scale $i /ours/0 6", marathon(timer, """PUT apps/plain/0 -d '{"instances": 6}'"""))
     (timer.work / "changed.json").write_text(json.dumps(app | {"id": "/ours/0", "mem": 33}))
     timer.run("ours apps launch $i --file changed.json")

@@ -51,7 +51,8 @@ class Container:
             model = next((pid for pid in children.get(executor, []) if not name_of(pid).startswith(b"mesos-")), 0)
         entries = os.fsdecode(read(f"/proc/{executor}/environ")).split("\0")
         self.environment = dict(entry.split("=", 1) for entry in entries if "=" in entry[1:])
-        self.files = {name: os.open(f"/proc/{model}/{name}", os.O_RDONLY) for name in ("ns/pid", "ns/ipc", "ns/uts", "ns/net", "ns/mnt", "root", "cwd")}
+        names = ("ns/pid", "ns/ipc", "ns/uts", "ns/net", "ns/mnt", "root", "cwd")
+        self.files = {name: os.open(f"/proc/{model}/{name}", os.O_RDONLY) for name in names}
         self.cgroups = [directory for _, directory in cgroups(model)]
         status = dict(line.split(b":", 1) for line in read(f"/proc/{model}/status").splitlines())
         self.users, self.own_groups, self.groups = ([int(number) for number in status[key].split()] for key in (b"Uid", b"Gid", b"Groups"))
@@ -172,7 +173,8 @@ def main() -> int:
         join(container.files["ns/pid"])
     else:
         environment = dict(os.environ)
-        command = [*DOCKER, "exec", "-it" if screen else "-i", *(f"--env={key}={value}" for key, value in extra.items()), task.container, *command]
+        options = ["-it" if screen else "-i", *(f"--env={key}={value}" for key, value in extra.items())]
+        command = [*DOCKER, "exec", *options, task.container, *command]
     outside, inside = open_terminal(*screen[:2]) if screen else (None, None)
     wakeup, waker = os.pipe()
     os.set_blocking(waker, False)

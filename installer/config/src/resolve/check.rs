@@ -231,7 +231,9 @@ fn needs<'a>(
             Where::Cluster
                 if !inventory.incomplete
                     && !lacking.placed.contains(needed)
-                    && !cluster.is_external(needed.as_str()) =>
+                    && !cluster.is_external(needed.as_str())
+                    // The tool's agents can replace those of a site that keeps its masters.
+                    && !(role.name.as_str() == "mesos-agent" && cluster.running(needed.as_str()).next().is_some()) =>
             {
                 let by = lacking.roles.entry(needed).or_default();
                 if !by.contains(&name) {

@@ -160,8 +160,6 @@ fn the_inventory_decides_whether_tasks_are_moved() {
     assert!(bench.hosts.all().all(|host| host.lost == ["web.1"]));
 
     bench.cluster.rollout.drain = Drain::Always;
-    // Only Marathon can move the tasks of an agent that stays.
-    bench.cluster.hosts[0].roles[0].value = "marathon".parse().unwrap();
     launch(&bench);
     bench.forget_what_was_done();
     let newer = crate::bench::packages(&[(1, 0), (1, 0), (2, 0)]);

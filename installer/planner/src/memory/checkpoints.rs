@@ -11,10 +11,15 @@ impl MemoryHost {
     /// The host's clock shows its uptime.
     pub(super) fn checkpoints(&self, question: &Question) -> Option<Answer> {
         let is_before = Checkpoints::called_by(question)? == "running";
-        let running = self.tasks.iter().map(|task| format!("task /runs/1/tasks/{task}\nexecutor\n"));
-        let lost = self.lost.iter().filter(|_| !is_before).map(|task| {
+        // A task may have been lost before, and launched again.
+        let directory = |task: &str, lost: &[String]| {
+            format!("/runs/{}/tasks/{task}", lost.iter().filter(|other| *other == task).count())
+        };
+        let running =
+            self.tasks.iter().map(|task| format!("task {}\nexecutor\n", directory(task, &self.lost)));
+        let lost = self.lost.iter().enumerate().filter(|_| !is_before).map(|(place, task)| {
             let updates = BASE64_STANDARD.encode(self.ending.get(task).map_or(&[][..], Vec::as_slice));
-            format!("task /runs/1/tasks/{task}\nupdates {updates}\n")
+            format!("task {}\nupdates {updates}\n", directory(task, &self.lost[..place]))
         });
         let agent = self.workload.agent_id.as_deref().unwrap_or_default();
         let tasks = String::from_iter(running.chain(lost));

@@ -10,7 +10,7 @@ use system::packages::release;
 use testkit::eventually::{LIMIT, eventually, so};
 
 fn app(id: &str, command: &str) -> Value {
-    json!({"id": id, "cmd": command, "cpus": 0.1, "mem": 64, "env": {"WORD": "first"}})
+    json!({"id": id, "cmd": command, "cpus": 0.1, "mem": 64, "user": "nobody", "env": {"WORD": "first"}})
 }
 
 fn launch(lab: &Lab, apps: &Value, options: &[&str]) -> Run {

@@ -24,7 +24,7 @@ const COMMANDS: &[&str] = &[
     "validate inventory.toml --hosts",
     "render inventory.toml --out rendered",
     "plan inventory.toml --out plan.json",
-    "apply inventory.toml --plan plan.json",
+    "apply inventory.toml --plan plan.json --yes",
     "report last --html report.html",
     "apps render inventory.toml",
     "apps launch inventory.toml --file app.json",
@@ -44,7 +44,7 @@ const COMMANDS: &[&str] = &[
     "status inventory.toml --prometheus cluster.prom",
     "verify inventory.toml",
     "policy inventory.toml --blocked",
-    "explain inventory.toml agent-1",
+    "explain inventory.toml --host agent-1",
     "backup inventory.toml --out cluster.backup",
     "restore inventory.toml cluster.backup --dry-run",
     "reboot inventory.toml --dry-run",
@@ -54,7 +54,7 @@ const COMMANDS: &[&str] = &[
     "apps scale inventory.toml /copy 0",
     "apps remove inventory.toml /db /copy",
     "report --inventory inventory.toml",
-    "reset inventory.toml --dry-run",
+    "reset inventory.toml --yes",
 ];
 
 #[test]
