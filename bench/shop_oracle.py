@@ -98,8 +98,9 @@ class Database:
 
         loads = [load for load in self.loads if all(rows == common(load.rows, self.acknowledged) for rows in volumes)]
         own_loads = [load for load in loads if load.task == report.task]
-        # A file can have all rows of the replica that it was saved from, and still be meant for another.
-        if (replica := served(self.current)) and not own_loads:
+        # A file can have all rows of the replica that it was saved from, and still be meant for another. For the same one, a
+        # restart looks like the load, so the permission stays.
+        if (replica := served(self.current)) and (not own_loads or replica.start.task == report.task):
             return replica, f"on {replica}"
         if loads:
             load = (own_loads or loads)[0]

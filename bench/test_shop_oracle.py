@@ -80,6 +80,14 @@ class OracleTest(unittest.TestCase):
         self.rest("b", "a")
         self.assertEqual(self.database.violations, [])
 
+    def test_the_restart_after_a_save_is_not_taken_for_the_load_of_that_file(self):
+        saved = self.copy("a")
+        self.database.loads.append(Load("a", dict(saved[0])))
+        self.serve("a")
+        self.disks["a"] = saved
+        self.rest("a", "b")
+        self.assertEqual(self.database.violations, [])
+
     def test_a_load_of_one_of_two_volumes_is_a_violation(self):
         saved = self.copy("a")
         self.serve("a")
