@@ -23,8 +23,6 @@ pub enum Event<'a> {
         heading: &'a str,
         lines: &'a [String],
     },
-    /// The command is about to act on this application, which belongs in the cluster's history.
-    Begins(&'a str),
     Blocked(&'a Blocked),
     /// The results of one stage of a test with probe tasks.
     Findings(Vec<Finding>),

@@ -135,7 +135,7 @@ impl Deployment {
         if session.hosts.is_cancelled() {
             return Ok(Outcome::failed(id, "interrupted before the app was restarted"));
         }
-        session.announce(id);
+        session.announce(&[id]);
         let app = App::read(&current).unwrap_or_default();
         let clears = cancel::is_needed(&app, self.options.force);
         if clears && let Err(why) = cancel::clear(session, &app, Next::Restart) {
@@ -162,7 +162,7 @@ impl Deployment {
             let (wanted, baseline) = prepare(session, app, &current, keeps_instances)?;
             return Ok(self.update(session, &Update { wanted: &wanted, current: &current }, baseline));
         }
-        session.announce(id);
+        session.announce(&[id]);
         session.hosts.report(Event::Changes { app: id, heading: "creating the app", lines: &[] });
         let absent = App::default();
         let first = self.first_step(session, app, &absent, false);
@@ -208,7 +208,7 @@ impl Deployment {
         }
         let changes = update.changes(session.cluster);
         if !changes.is_empty() {
-            session.announce(id);
+            session.announce(&[id]);
             session.hosts.report(Event::Changes { app: id, heading: "updating the app", lines: &changes });
         }
         let clears = !changes.is_empty()

@@ -117,7 +117,7 @@ pub fn exec(
             Explanation::new(why, "`apps run` runs a command in a new one."),
         )));
     };
-    session.announce(id);
+    session.announce(&[id]);
     Ok(enter(session, task, attach).err().map(|why| Outcome::failed(id, why)))
 }
 
@@ -150,7 +150,7 @@ pub fn run(
     }
     let copy = &format!("/run-{}", run.to_lowercase());
     session.marathon.defer(session.hosts, &Call::remove(copy)).map_err(CommandError::Unavailable)?;
-    session.announce(id);
+    session.announce(&[id]);
     let result = start(session, copy, &sleeping(copy, original.json()), timeout)
         .and_then(|task| enter(session, &task, attach));
     if let Err(error) = session.marathon.call(session.hosts, &Call::remove(copy))

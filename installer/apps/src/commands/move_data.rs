@@ -61,8 +61,7 @@ pub fn move_data<E: From<CommandError>>(
         return Ok(Outcome { changes, ..Outcome::new(AppOutcome::Differs, to, "nothing was changed") });
     }
     confirm()?;
-    session.announce(from);
-    session.announce(to);
+    session.announce(&[from, to]);
     Ok(Outcome { changes, ..plan.execute(session, options) })
 }
 

@@ -39,7 +39,7 @@ pub fn recover<E: From<CommandError>>(
         return Ok(Outcome { changes, ..Outcome::new(AppOutcome::Differs, id, "nothing was changed") });
     }
     confirm()?;
-    session.announce(id);
+    session.announce(&[id]);
     let outcome = execute(session, app, &steps, options).unwrap_or_else(|why| {
         Outcome::failed(id, why.with_help("No data was deleted. Run the same command again to resume."))
     });

@@ -37,7 +37,7 @@ fn try_remove(session: &mut Session<'_>, id: &str) -> Result<Vec<Outcome>, Marat
         return Ok(blocked);
     }
     let left = Vec::from_iter(apps.iter().map(|(id, app)| left_behind(session, id, app)));
-    apps.iter().for_each(|(id, _)| session.announce(id));
+    session.announce(&Vec::from_iter(apps.iter().map(|(id, _)| id.as_str())));
     session.marathon.call(session.hosts, &call)?;
     if apps.is_empty() {
         return Ok(vec![Outcome::new(AppOutcome::Removed, id, "the group had no apps")]);

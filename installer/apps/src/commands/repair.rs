@@ -42,7 +42,7 @@ pub fn repair(session: &mut Session<'_>) -> Result<Vec<Outcome>, CommandError> {
             "look for the cause with `journalctl -u marathon` on its leader",
         )));
     }
-    apps.iter().for_each(|app| session.announce(app));
+    session.announce(&Vec::from_iter(apps.iter().map(String::as_str)));
     reload(session).map_err(CommandError::Unavailable)?;
     let text = "Marathon has loaded the app's tasks, but they cannot restart\nlaunch it with no dot in its ID and \
         `containerPath`, copy its data with `apps move`, and remove it";

@@ -23,7 +23,7 @@ pub(super) fn check_health_checks(session: &Session<'_>, app: &AppDefinition) ->
             ),
             "Use a COMMAND health check.",
         )
-        .with_page("docs/using-the-cluster.md#applications")),
+        .with_page("docs/applications.md#definitions")),
         _ => Ok(()),
     }
 }

@@ -145,7 +145,7 @@ fn run<E: From<CommandError>>(
         return Ok(Outcome { changes, ..Outcome::new(AppOutcome::Differs, id, "nothing was changed") });
     }
     confirm()?;
-    session.announce(id);
+    session.announce(&[id]);
     let outcome = match execute(session, &selected) {
         Ok(done) if selected.returns => {
             pause::await_start(session, app, &[selected.holder], copy.timeout, done)

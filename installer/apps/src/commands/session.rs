@@ -26,10 +26,14 @@ use model::diagnostic::{Explanation, commas, suggestion};
 const FIRST_REMINDER: Duration = Duration::from_secs(10);
 const REMINDERS: Duration = Duration::from_secs(20);
 
+/// Gets the IDs of the apps that a command is about to act on.
+type OnChange<'a> = &'a dyn Fn(&mut dyn Hosts, &[&str]);
+
 /// A cluster with a Marathon instance that responds.
 pub struct Session<'a> {
     pub cluster: &'a Cluster,
     pub info: Info,
+    pub on_change: Option<OnChange<'a>>,
     pub(super) hosts: &'a mut dyn Hosts,
     pub(super) marathon: Marathon,
     pub(super) reachable: Vec<(&'a ClusterHost, &'a DesiredHost)>,
@@ -56,7 +60,16 @@ impl<'a> Session<'a> {
         let (marathon, info) = found.map_err(CommandError::Unavailable)?;
         let reachable = selected.filter(|(host, _)| !unreachable.contains(&host.name)).collect();
         let next_reminder = hosts.elapsed() + FIRST_REMINDER;
-        Ok(Self { cluster, info, hosts, marathon, reachable, unreachable_agents: Vec::new(), next_reminder })
+        Ok(Self {
+            cluster,
+            info,
+            on_change: None,
+            hosts,
+            marathon,
+            reachable,
+            unreachable_agents: Vec::new(),
+            next_reminder,
+        })
     }
 
     pub fn view(&mut self) -> Result<View, Explanation> {
@@ -158,8 +171,9 @@ impl<'a> Session<'a> {
         (found.len(), errors)
     }
 
-    pub(super) fn announce(&mut self, id: &str) {
-        self.hosts.report(Event::Begins(id));
+    /// Is called before the command acts on these apps.
+    pub(super) fn announce(&mut self, ids: &[&str]) {
+        self.on_change.iter().for_each(|record| record(self.hosts, ids));
     }
 
     fn masters(&self) -> Vec<HostName> {

@@ -134,9 +134,7 @@ fn instead(key: &str) -> &'static str {
         "taskKillGracePeriodSeconds" => {
             "remove it; for Docker tasks, set `docker_stop_timeout` in `mesos_agent_flags`"
         }
-        "secrets" => {
-            "remove it, and write {\"secret\": \"NAME\"} in `env`: docs/using-the-cluster.md#secrets"
-        }
+        "secrets" => "remove it, and write {\"secret\": \"NAME\"} in `env`: docs/applications.md#secrets",
         "delaySeconds" => "use `gracePeriodSeconds`",
         "destPath" | "outputFile" => "remove it, and rename the file in `cmd`",
         _ => "remove it, or make it a comment with a leading `_`",

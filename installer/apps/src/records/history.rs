@@ -16,6 +16,9 @@ use model::{Format, HostName};
 
 const FORMAT: Format = Format(1);
 
+/// The minimum number of hosts that keep an entry, if the cluster has so many.
+pub const COPIES: usize = 2;
+
 /// How many entries a host keeps.
 const KEPT: usize = 1000;
 
@@ -109,12 +112,12 @@ impl Entry {
     }
 }
 
-/// The hosts that keep the history: those with Marathon or a master, and others if these are fewer than two.
+/// The hosts that keep the history: those with Marathon or a master, and others if these are too few.
 pub fn keepers(cluster: &Cluster) -> Vec<HostName> {
     let is_master = |host: &&ClusterHost| host.runs("marathon") || host.runs("mesos-master");
     let masters = Vec::from_iter(cluster.hosts.iter().filter(is_master));
     let agents = cluster.running("mesos-agent").filter(|host| !is_master(host));
-    let agents = agents.take(2_usize.saturating_sub(masters.len()));
+    let agents = agents.take(COPIES.saturating_sub(masters.len()));
     masters.into_iter().chain(agents).map(|host| host.name.clone()).collect()
 }
 

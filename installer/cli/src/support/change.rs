@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use config::drafts::{Drafts, SaveError};
 
-use super::history::{History, recorded};
+use super::history::History;
 use super::hosts::Prepared;
 use super::saved_plan::{self, SavedPlan};
 use super::{Common, Exit, Failure, finish, lock_owner, refusal};
@@ -15,7 +15,7 @@ use crate::report::{
     Changes, Format, NewFiles, Paint as _, Reporter, eprint, print, show_brief_plan, show_findings,
     show_installations, show_plan, show_takeover,
 };
-use deploy::event::Event;
+use deploy::event::{Event, Outcome, Totals};
 use deploy::mission::Mission;
 use deploy::run::{Operator, Run, Stopped};
 use facts::finding::{Finding, Level};
@@ -48,16 +48,6 @@ pub(crate) fn change<M: Mission>(
     how: &Change<'_>,
     mission: impl FnOnce(&mut Run<'_>) -> Result<M, Failure>,
 ) -> Result<Exit, Failure> {
-    recorded(prepared, how.command, true, |history| change_with(common, prepared, how, history, mission))
-}
-
-fn change_with<M: Mission>(
-    common: &Common,
-    prepared: &Prepared,
-    how: &Change<'_>,
-    history: &History,
-    mission: impl FnOnce(&mut Run<'_>) -> Result<M, Failure>,
-) -> Result<Exit, Failure> {
     let begun = Instant::now();
     let command = format!("{}{}", how.command, if how.dry_run { " --dry-run" } else { "" });
     let reporter = prepared.reporter(common, &command)?;
@@ -65,9 +55,9 @@ fn change_with<M: Mission>(
     let options = prepared.options(&reporter, holder.as_deref(), how.skip.clone());
     let mut run = Run::gather(options, &prepared.desired)?;
     let mission = mission(&mut run)?;
-    history.skip_unreachable(&run);
+    let history = History::new(prepared, &run, how.command, true);
     let operator =
-        Terminal { history: Some(history), ..Terminal::new(common, prepared, &reporter, how, &run) };
+        Terminal { history: Some(&history), ..Terminal::new(common, prepared, &reporter, how, &run) };
     let mut is_incomplete = false;
     let changes = if how.dry_run {
         operator.dry_run(&mut run, &mission)?;
@@ -76,7 +66,11 @@ fn change_with<M: Mission>(
         match run.complete(&mission, &operator) {
             Ok(()) => {}
             Err(Stopped::Incomplete(_)) => is_incomplete = true,
-            Err(stopped) => return Err(refusal::of_run(stopped, &run)),
+            Err(stopped) => {
+                let failure = refusal::of_run(stopped, &run);
+                history.end(&mut run.connections(history.keepers(), &mut |_| {}), failure.status());
+                return Err(failure);
+            }
         }
         Changes::Made
     };
@@ -84,10 +78,12 @@ fn change_with<M: Mission>(
     reports.retain(|report| {
         !prepared.bystanders.contains(&report.name) || is_incomplete && report.error.is_some()
     });
-    if !how.dry_run {
-        history
-            .add(&Vec::from_iter(reports.iter().filter(|it| it.changes > 0).map(|it| it.name.as_str())), &[]);
-    }
+    reports
+        .iter()
+        .filter(|report| report.outcome == Outcome::Unreachable)
+        .for_each(|report| history.skip(&report.name));
+    let exit = finish::exit(prepared, Totals::count(reports.iter().map(|report| report.outcome)).all_well());
+    history.end(&mut run.connections(history.keepers(), &mut |_| {}), exit.status());
     // Closing the connections releases the hosts' locks.
     drop(run);
     Ok(finish::finish(&command, reporter, prepared, &reports, changes, begun))
@@ -98,7 +94,7 @@ pub(crate) struct Terminal<'a> {
     prepared: &'a Prepared,
     reporter: &'a Reporter,
     how: &'a Change<'a>,
-    history: Option<&'a History>,
+    history: Option<&'a History<'a>>,
     is_verbose: bool,
     /// The hosts on which the tool has installed nothing yet.
     new_hosts: BTreeSet<HostName>,
@@ -182,9 +178,6 @@ impl<'a> Terminal<'a> {
     /// Saves what this machine must know before the plans are executed.
     fn save_before_execution(&self, plans: &[&HostPlan]) -> Result<(), Failure> {
         self.save_drafts(plans, Drafts::save)?;
-        let changed =
-            Vec::from_iter(plans.iter().filter(|plan| plan.changes() > 0).map(|plan| plan.host.as_str()));
-        self.history.iter().for_each(|history| history.add(&changed, &[]));
         let cluster = &self.prepared.cluster;
         if plans.iter().any(|plan| plan::writes_revocation_list(plan, cluster)) {
             cluster.drafts.confirm_revocations();
@@ -232,6 +225,15 @@ impl Operator for Terminal<'_> {
         let hosts = plans.iter().filter(|plan| plan.changes() > 0).count();
         self.confirm(&format!("{} on {}. Continue?", quantity(changes, "change"), quantity(hosts, "host")))?;
         self.save_before_execution(plans)
+    }
+
+    fn before_changes(&self, run: &mut Run<'_>) {
+        let Some(history) = self.history else { return };
+        let changed = Vec::from_iter(
+            run.plans().into_iter().filter(|plan| plan.changes() > 0).map(|plan| plan.host.clone()),
+        );
+        let changed = Vec::from_iter(changed.iter().map(HostName::as_str));
+        history.add(&mut run.connections(history.keepers(), &mut |_| {}), &changed, &[]);
     }
 
     fn agree_to_finish(&self) -> Result<(), Failure> {

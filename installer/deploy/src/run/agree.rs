@@ -22,6 +22,9 @@ pub trait Operator {
     /// The operator declined; nothing is changed.
     fn agree(&self, plans: &[&HostPlan]) -> Result<(), Self::Refusal>;
 
+    /// Is called before the approved plans are executed.
+    fn before_changes(&self, _run: &mut Run<'_>) {}
+
     /// Asks for approval to undo the changes of an interrupted run, which were shown as warnings.
     ///
     /// # Errors

@@ -187,6 +187,7 @@ impl<'a> Run<'a> {
                         Members::Kept | Members::Replaced(_) => 0,
                     };
                 }
+                operator.before_changes(self);
                 self.execute(mission)?;
                 self.remove_own_records()?;
                 self.compare_first_runs(operator)?;

@@ -98,7 +98,7 @@ fn the_plan_announces_the_update_to_1_15(lab: &mut Lab) {
 }
 
 fn the_manuals_services_are_served_only_with_their_port_and_rule(lab: &mut Lab) {
-    let page = Page::read("docs/using-the-cluster.md".as_ref()).section("a-service-behind-the-load-balancer");
+    let page = Page::read("docs/load-balancer.md".as_ref()).section("a-service-behind-the-load-balancer");
     let [rules, apps] = &page.blocks[..] else { panic!("{:?}", page.blocks) };
     lab.inventory.extend(rules.text.parse::<toml::Table>().unwrap());
     lab.set("cluster", "containerizers", vec!["mesos", "docker"]);

@@ -60,11 +60,12 @@ fn attached(
             let code = place
                 .attach(attachment)
                 .or_else(|why| if is_output_closed() { Ok(BROKEN_PIPE) } else { Err(why) })?;
-            history.set_exit(code as u8);
-            status.set(Some(code as u8));
+            let exit = Exit::Command(code as u8);
+            history.set_exit(exit);
+            status.set(Some(exit));
             Ok(())
         };
         Ok(Vec::from_iter(work(session, prepared, &attach)?))
     })?;
-    Ok(status.get().map_or(exit, Exit::Command))
+    Ok(status.get().unwrap_or(exit))
 }

@@ -8,12 +8,12 @@ use super::{rendered, version_of_release};
 use crate::commands::{Common, Exit, Failure};
 use crate::line::Summary;
 use crate::report::show_summary_as;
-use crate::support::history::{History, recorded};
+use crate::support::history::History;
 use crate::support::host_args::HostArgs;
 use crate::support::hosts::Prepared;
 use crate::support::{finish, lock_owner};
 use apps::commands::{AppOutcome, CommandError, Outcome, Session};
-use apps::{AppDefinition, Catalogue, Event};
+use apps::{AppDefinition, Catalogue, Event, Hosts};
 use config::resolve::ClusterHost;
 use deploy::event::Totals;
 use deploy::run::Run;
@@ -87,31 +87,19 @@ pub(super) fn with_history(
     mut prepared: Prepared,
     command: &'static str,
     kind: Kind,
-    work: impl FnOnce(&mut Session<'_>, &Prepared, &History) -> Result<Vec<Outcome>, Failure>,
+    work: impl FnOnce(&mut Session<'_>, &Prepared, &History<'_>) -> Result<Vec<Outcome>, Failure>,
 ) -> Result<Exit, Failure> {
     let locks = kind == Kind::ChangeHosts;
     // Other hosts are connected to only when they are needed.
     let is_needed = |host: &ClusterHost| locks || host.runs("marathon") || host.runs("mesos-master");
     prepared.desired.retain(|host| prepared.cluster.host(host.host.as_str()).is_some_and(is_needed));
-    recorded(&prepared, command, locks, |history| {
-        in_session(common, &prepared, (command, kind), history, |session| work(session, &prepared, history))
-    })
-}
-
-fn in_session(
-    common: &Common,
-    prepared: &Prepared,
-    (command, kind): (&'static str, Kind),
-    history: &History,
-    work: impl FnOnce(&mut Session<'_>) -> Result<Vec<Outcome>, Failure>,
-) -> Result<Exit, Failure> {
     let begun = Instant::now();
     let reporter = match kind {
         Kind::Inspect => common.reporter()?,
         Kind::Request | Kind::ChangeHosts => prepared.reporter(common, command)?,
     };
     let outcomes = {
-        let holder = (kind == Kind::ChangeHosts).then(lock_owner);
+        let holder = locks.then(lock_owner);
         let mut run =
             Run::gather(prepared.options(&reporter, holder.as_deref(), BTreeSet::new()), &prepared.desired)?;
         reporter.flush();
@@ -120,14 +108,18 @@ fn in_session(
         let unreachable = run.hosts.iter().filter(|host| host.connection.is_err());
         let unreachable = unreachable.map(|host| host.name().clone()).collect();
         let mut printer = Printer::new(common.json, Redactor::for_apps(&prepared.cluster));
-        history.skip_unreachable(&run);
-        let mut report = |event: Event<'_>| match event {
-            Event::Begins(app) => history.add(&[], &[app]),
-            event => printer.show(event),
-        };
-        let mut hosts = run.connections(prepared.selected.iter().cloned().collect(), &mut report);
+        let mut report = |event: Event<'_>| printer.show(event);
+        let history = History::new(&prepared, &run, command, locks);
+        let record = |hosts: &mut dyn Hosts, apps: &[&str]| history.add(hosts, &[], apps);
+        let mut hosts = run
+            .connections(prepared.selected.iter().cloned().chain(history.keepers()).collect(), &mut report);
         let mut session = Session::open(&prepared.cluster, &prepared.desired, &unreachable, &mut hosts)?;
-        work(&mut session)?
+        session.on_change = Some(&record);
+        let result = work(&mut session, &prepared, &history);
+        let status =
+            |outcomes: &Vec<Outcome>| finish::exit(&prepared, outcomes.iter().all(Outcome::is_ok)).status();
+        history.end(&mut hosts, result.as_ref().map_or_else(Failure::status, status));
+        result?
     };
     for outcome in &outcomes {
         show::outcome(common.json, &reporter, outcome);
@@ -145,5 +137,5 @@ fn in_session(
     reporter.record(&summary);
     let format = reporter.finish();
     show_summary_as(format, &summary, &show::count(&outcomes));
-    Ok(finish::exit(prepared, failures == 0))
+    Ok(finish::exit(&prepared, failures == 0))
 }

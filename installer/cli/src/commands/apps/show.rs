@@ -45,8 +45,6 @@ impl Printer {
             }
             Event::Blocked(connection) if self.json => json_line(Answer::Blocked(connection)),
             Event::Blocked(connection) => blocked(connection),
-            // It is for the history.
-            Event::Begins(_) => {}
             // Only drains and `verify` send these.
             Event::Waits { .. } | Event::Findings(_) => {}
         }

@@ -31,7 +31,7 @@ const SETUP: &str = "rpm -qa | sort; find /etc /usr/local -type f -exec cksum {}
 
 #[test]
 fn a_run_harms_at_most_one_agent_of_any_site() {
-    for seed in std::env::var(SEEDS).as_deref().unwrap_or("1").split_whitespace() {
+    for seed in std::env::var(SEEDS).as_deref().unwrap_or("7 10").split_whitespace() {
         take_over(seed.parse().unwrap());
     }
 }
