@@ -147,7 +147,7 @@ fn add_process(running: &mut Running, process: &Items<'_>, inherited: &Settings)
 fn starter(process: &Items<'_>) -> String {
     match (process.text("unit"), process.text("stray")) {
         ("", "") => format!("outside a unit, as {:.32}", process.text("user")),
-        ("", unit) => format!("under a supervisor in {unit:.100}"),
+        ("", unit) => format!("under a supervisor or shell in {unit:.100}"),
         (unit, _) => format!("in {unit:.100}"),
     }
 }

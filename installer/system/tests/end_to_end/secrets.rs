@@ -47,7 +47,7 @@ const COMMANDS: &[&str] = &[
     "explain inventory.toml --host agent-1",
     "backup inventory.toml --out cluster.backup",
     "restore inventory.toml cluster.backup --dry-run",
-    "reboot inventory.toml --dry-run",
+    "reboot inventory.toml --dry-run --abandon-volumes",
     "rollback inventory.toml --list",
     "logs inventory.toml --out logs",
     "apps move inventory.toml /db /copy --yes",

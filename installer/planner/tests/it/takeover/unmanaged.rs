@@ -83,7 +83,7 @@ fn daemons_under_a_supervisor_are_an_unknown_layout_whose_agents_can_be_replaced
     for (calico_only, replaces_agents, count) in [(false, false, 3), (false, true, 2), (true, false, 1)] {
         let error = attempt(calico_only, replaces_agents).unwrap_err();
         assert_eq!(
-            error.message.matches("under a supervisor in supervisor.service").count(),
+            error.message.matches("under a supervisor or shell in supervisor.service").count(),
             count,
             "{error}"
         );

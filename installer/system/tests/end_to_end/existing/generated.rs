@@ -63,7 +63,7 @@ fn take_over(seed: u64) {
     let mut has_edit = shape[3] != "none";
     while let Some(remedy) = remedies.take() {
         println!("following: {remedy}");
-        if remedy.contains("replace-the-agents") {
+        if remedy.contains("--replace-agents") {
             let imported = import("--replace-agents").exit(0);
             return site.replace_agents(kind, &imported.stderr);
         }
