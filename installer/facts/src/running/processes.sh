@@ -21,7 +21,7 @@ is_service() {
 is_trusted() { grep -qE "^(Uid:.0.0.0.0|PPid:.${main:-none})\$" "/proc/$1/status"; }
 
 # is_fork PID: a daemon's child has the same arguments until it starts its own program.
-is_fork() { [ "$(md5sum <"/proc/$1/cmdline")" = "$(md5sum <"/proc/$(parent_of "$1")/cmdline")" ]; }
+is_fork() { [ "$(sha256sum <"/proc/$1/cmdline")" = "$(sha256sum <"/proc/$(parent_of "$1")/cmdline")" ]; }
 
 # edited FILE: prints the name of a file that has changed since $unit started.
 edited() {

@@ -108,9 +108,8 @@ fn an_interrupted_replacement_is_finished_before_the_task_starts() {
 fn the_launcher_continues_after_a_pause_and_fails_after_a_hold() {
     let place = Place::new();
     place.program("mesos-containerizer", "echo \"ran $*\"");
-    let launcher =
-        installed(&place, "launcher").replace("/usr/libexec/mesos", place.path("bin").to_str().unwrap());
-    fs_err::write(place.path("mesos-containerizer"), launcher).unwrap();
+    fs_err::os::unix::fs::symlink(place.path("bin"), place.path("programs")).unwrap();
+    fs_err::write(place.path("mesos-containerizer"), installed(&place, "launcher")).unwrap();
     // The launcher announces its wait before `then` runs.
     let launch = |before: &str, then: &str| {
         place.run(&format!(

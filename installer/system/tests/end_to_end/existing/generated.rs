@@ -31,7 +31,7 @@ const SETUP: &str = "rpm -qa | sort; find /etc /usr/local -type f -exec cksum {}
 
 #[test]
 fn a_run_harms_at_most_one_agent_of_any_site() {
-    for seed in std::env::var(SEEDS).as_deref().unwrap_or("7 10").split_whitespace() {
+    for seed in std::env::var(SEEDS).as_deref().unwrap_or("1 7").split_whitespace() {
         take_over(seed.parse().unwrap());
     }
 }
@@ -51,6 +51,7 @@ fn take_over(seed: u64) {
         shape.join(" ")
     ));
     site.fixture(&["mark"]);
+    assert!(site.on_agents(TASKS).iter().any(|list| !list.is_empty()), "the site has tasks");
 
     let import = |options: &str| {
         let master = site.lab.address(101);
@@ -98,7 +99,6 @@ impl Site {
             tasks.iter().zip(self.on_agents(TASKS)).map(unplanned).filter(|ids| !ids.is_empty()),
         );
         println!("status {}, and these tasks are lost: {lost:?}", run.status);
-        assert!(tasks.iter().any(|list| !list.is_empty()), "the site has tasks");
         match run.status {
             0 => assert!(lost.is_empty(), "{run}"),
             1 => assert!(lost.len() <= 1, "{run}"),
