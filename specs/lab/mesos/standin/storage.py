@@ -24,7 +24,8 @@ def field(number: int, content: bytes) -> bytes:
 
 def append_update(path: str, status: dict[str, Any]) -> None:
     """Appends a `StatusUpdateRecord` in the real agent's format."""
-    message = bytes([0x10, STATES[status["state"]]]) + field(4, status["message"].encode()) + b"\x31" + struct.pack("<d", status["timestamp"])
+    timestamp = b"\x31" + struct.pack("<d", status["timestamp"])
+    message = bytes([0x10, STATES[status["state"]]]) + field(4, status["message"].encode()) + timestamp
     record = field(2, field(4, message + (bytes([0x40, status["healthy"]]) if "healthy" in status else b"")))
     with open(path, "ab") as file:
         file.write(struct.pack("<I", len(record)) + record)
