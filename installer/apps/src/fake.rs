@@ -56,7 +56,7 @@ impl Fake {
                 let own = records.iter().filter(|((holder, _), _)| holder == host);
                 lines.extend(own.map(|(_, text)| text.clone()));
             }
-            ["list_entries", ..] => {}
+            ["list_recent_entries", ..] => {}
             ["load_record", file, ..] => lines.extend(records.get(&key(file)).cloned()),
             ["store_record", file, text, ..] => _ = records.insert(key(file), text.into()),
             ["remove_if_started", ..] if self.is_agent_stopped => {}

@@ -67,8 +67,10 @@ def cgroups(pid: int) -> Iterator[Tuple[List[str], Path]]:
 def containers(names: List[str]) -> Dict[str, Tuple[int, str]]:
     """Returns the PID and the ID of each container that Docker lists."""
     command = ["timeout", "8", *DOCKER, "inspect", "--type", "container", "-f", "{{.Name}} {{.State.Pid}} {{.Id}}", *names]
-    listed = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, check=False).stdout
-    return {words[0][1:]: (int(words[1]), words[2]) for words in map(str.split, listed.decode().splitlines()) if words}
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, check=False)
+    if done.returncode != 0 and b"No such container" not in done.stderr:
+        raise OSError("Docker does not respond on this agent; `status` shows what to do")
+    return {words[0][1:]: (int(words[1]), words[2]) for words in map(str.split, done.stdout.decode().splitlines()) if words}
 
 
 def running_tasks(work: str, pattern: str = "*") -> List[Task]:

@@ -1,6 +1,6 @@
 //! The cluster's history: who has changed it, and when. Several hosts keep a file for each run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
 use schemars::JsonSchema;
@@ -27,6 +27,9 @@ const MOST_NAMES: usize = 100;
 
 /// The allowance for a task that exits after the run that has stopped it, and for differences between clocks.
 const SLACK: SignedDuration = SignedDuration::from_secs(15);
+
+/// The line with which a host reports that a run holds its lock.
+const LOCKED: &str = "locked";
 
 /// A run that has changed the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -121,20 +124,38 @@ pub fn keepers(cluster: &Cluster) -> Vec<HostName> {
     masters.into_iter().chain(agents).map(|host| host.name.clone()).collect()
 }
 
-/// Reads the history, oldest first. Also returns the errors of the hosts that could not provide theirs.
-pub fn read(hosts: &mut dyn Hosts, keepers: &[HostName]) -> (Vec<Entry>, Vec<Explanation>) {
+/// What the hosts know of the cluster's runs.
+pub struct Recorded {
+    /// Oldest first.
+    pub entries: Vec<Entry>,
+    /// The number of different entries that are damaged or have a later format.
+    pub unreadable: usize,
+    /// The errors of the hosts that could not provide their entries.
+    pub errors: Vec<Explanation>,
+}
+
+pub fn read(hosts: &mut dyn Hosts, keepers: &[HostName]) -> Recorded {
     let results = ask(hosts, keepers, &HISTORY.question(&Command::new("list_entries")));
-    (merged(results.iter().flatten()), results.into_iter().filter_map(Result::err).collect())
+    let lines = BTreeSet::from_iter(results.iter().flatten().flat_map(|text| text.lines()));
+    let unreadable = lines.iter().filter(|line| parse(line).is_none()).count();
+    let entries = merged(lines.into_iter());
+    Recorded { entries, unreadable, errors: results.into_iter().filter_map(Result::err).collect() }
 }
 
 /// The query for the runs of the last hour or so.
 pub(crate) fn recent() -> Question {
-    HISTORY.question(&Command::new("list_entries").args(["-mmin", "-70"]))
+    HISTORY.question(&Command::new("list_recent_entries").arg(LOCKED))
 }
 
-/// The entries in the responses to [`recent`].
-pub(crate) fn listed<'a>(answers: impl Iterator<Item = &'a Answer>) -> Vec<Entry> {
-    merged(Vec::from_iter(answers.filter_map(|answer| records::output(answer).ok())).iter())
+/// The runs in the responses to [`recent`] that may have stopped tasks. A killed run is left out, since it would explain
+/// every later end. Such runs hold the hosts' locks, so only the last one can still be running.
+pub(crate) fn stopping_tasks<'a>(answers: impl Iterator<Item = &'a Answer>) -> Vec<Entry> {
+    let texts = Vec::from_iter(answers.filter_map(|answer| records::output(answer).ok()));
+    let lines = || texts.iter().flat_map(|text| text.lines());
+    let mut entries = merged(lines());
+    entries.retain(|entry| entry.stops_tasks);
+    let last = entries.pop_if(|_| lines().any(|line| line == LOCKED));
+    entries.into_iter().filter(|entry| entry.ended.is_some()).chain(last).collect()
 }
 
 fn ask(hosts: &mut dyn Hosts, keepers: &[HostName], question: &Question) -> Vec<Result<String, Explanation>> {
@@ -146,10 +167,13 @@ fn ask(hosts: &mut dyn Hosts, keepers: &[HostName], question: &Question) -> Vec<
     keepers.iter().zip(hosts.ask_all(&asked)).map(output).collect()
 }
 
+fn parse(line: &str) -> Option<Entry> {
+    facts::json_as::<Entry>(line).filter(|entry| entry.format == FORMAT.0)
+}
+
 /// A host may have missed the end of a run, so the most complete copy counts.
-fn merged<'a>(texts: impl Iterator<Item = &'a String>) -> Vec<Entry> {
-    let entries = texts.flat_map(|text| text.lines()).filter_map(facts::json_as::<Entry>);
-    let mut entries = Vec::from_iter(entries.filter(|entry| entry.format == FORMAT.0));
+fn merged<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<Entry> {
+    let mut entries = Vec::from_iter(lines.filter_map(parse));
     entries.sort_by_key(|entry| (entry.ended, entry.hosts.len() + entry.apps.len()));
     BTreeMap::from_iter(entries.into_iter().map(|entry| ((entry.began, entry.run.clone()), entry)))
         .into_values()
@@ -169,8 +193,22 @@ mod tests {
         for texts in
             [[SAVE.to_owned(), begun.clone()], [format!("{begun}\ndamaged\n{later}"), SAVE.to_owned()]]
         {
-            assert_eq!(serde_json::to_string(&merged(texts.iter())).unwrap(), format!("[{SAVE}]"));
+            let entries = merged(texts.iter().flat_map(|text| text.lines()));
+            assert_eq!(serde_json::to_string(&entries).unwrap(), format!("[{SAVE}]"));
         }
+    }
+
+    #[test]
+    fn a_run_without_an_end_counts_only_while_it_can_be_running() {
+        let begun = |run| SAVE.replace(r#""2030-01-01T03:02:00Z""#, "null").replace("a-1", run);
+        let runs = |lock: &str| {
+            let text = [SAVE, &begun("a-2"), &begun("a-3"), lock, records::DONE].join("\n");
+            Vec::from_iter(
+                stopping_tasks([Answer::Bytes(text.into_bytes())].iter()).into_iter().map(|entry| entry.run),
+            )
+        };
+        assert_eq!(runs(""), ["a-1"]);
+        assert_eq!(runs(LOCKED), ["a-1", "a-3"]);
     }
 
     #[test]

@@ -106,7 +106,7 @@ impl View {
         apps.iter_mut().for_each(|app| app.mark_crash(&crashed));
         let now = clock(marathon);
         let recent = history::recent();
-        let history = history::listed(proof.hosts.iter().map(|asked| asked.answer(&recent)));
+        let history = history::stopping_tasks(proof.hosts.iter().map(|asked| asked.answer(&recent)));
         let mut ended: BTreeMap<_, Vec<&Ended>> = BTreeMap::new();
         for end in master.iter().flat_map(|master| &master.ended) {
             ended.entry(app_of(&end.id)).or_default().push(end);

@@ -68,12 +68,18 @@ fn of_cluster(common: &Common, args: &HostArgs) -> Result<Exit, Failure> {
         Some(_) => prepared.selected.iter().cloned().collect(),
         None => history::keepers(&prepared.cluster),
     };
-    let (entries, errors) = history::read(&mut hosts, &keepers);
+    let history::Recorded { entries, unreadable, errors } = history::read(&mut hosts, &keepers);
     if errors.len() == keepers.len() {
         let why = Explanation::all(errors).unwrap_or_else(|| "the inventory has no master or agent".into());
         return Err(Failure::new(Exit::HostFailed, why));
     }
     errors.iter().for_each(|why| eprintln!("warning: cannot read the history on {}", why.headline()));
+    if unreadable > 0 {
+        eprintln!(
+            "warning: not shown, because damaged or written by a later version: {}",
+            quantity(unreadable, "record")
+        );
+    }
     if common.json {
         entries.iter().for_each(|entry| json_line(Answer::History(entry)));
         json_line(&Summary::without_hosts("report", begun));

@@ -282,6 +282,12 @@ fn a_restart_of_docker_ends_only_its_own_tasks(lab: &mut Lab) {
     eventually("both tasks", LIMIT, || so(running(lab).len() == 2, running(lab)));
     let [docker, plain]: [String; 2] = running(lab).try_into().unwrap();
 
+    let signal = |name: &str| lab.on("agent-2", &format!("systemctl kill --kill-who=main -s {name} docker"));
+    signal("STOP");
+    let top = lab.apps("top", &[]);
+    signal("CONT");
+    assert!(top.status == 1 && top.to_string().contains("Docker does not respond"), "{top}");
+
     lab.set("rollout", "drain", "never");
     set_vars(lab, "agent-2", toml::toml! { docker_environment = { A = "b" } });
     let socket = lab.started("agent-2", "docker.socket");
