@@ -1,5 +1,5 @@
-//! The drain before `reset` restarts the Docker of a site's agent. A reset must also work on a broken cluster, so
-//! only a container with a volume refuses it. Otherwise, the drain protects the applications that it can.
+//! The drain before `reset` restarts the Docker of a site's agent. It protects the applications that it can, and refuses
+//! only a container with a volume, or a Marathon that does not respond.
 
 use std::sync::Arc;
 
@@ -44,14 +44,10 @@ impl Procedure for BeforeReset {
     }
 }
 
-/// Keeps the applications that have volumes or can run without Calico. There are none if Marathon does not respond.
-pub(super) fn protected(view: Result<View, Stop>) -> Result<View, Stop> {
-    let mut view = match view {
-        Err(Stop::Because(_)) => View::default(),
-        view => view?,
-    };
+/// Keeps the applications that have volumes or can run without Calico.
+pub(super) fn protected(mut view: View) -> View {
     view.apps.retain(|app| app.has_volumes() || app.network() != Network::Own);
     // Each agent undoes its interrupted drain when its turn comes.
     view.apps.iter_mut().for_each(|app| app.is_drained = false);
-    Ok(view)
+    view
 }

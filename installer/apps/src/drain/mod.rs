@@ -169,7 +169,7 @@ impl Procedure for Move {
 
     fn view(&self, hosts: &mut dyn Hosts) -> Result<View, Stop> {
         let view = self.access.view(hosts);
-        if self.resets { before_reset::protected(view) } else { view }
+        if self.resets { view.map(before_reset::protected) } else { view }
     }
 
     fn dry_run(&self, hosts: &mut dyn Hosts, view: &View) -> Result<Outage, Stop> {

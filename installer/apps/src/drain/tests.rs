@@ -37,6 +37,7 @@ struct Cluster {
     history: Vec<u64>,
     /// Whether Marathon's validation rejects the application.
     is_invalid: bool,
+    is_marathon_down: bool,
     fake: Fake,
 }
 
@@ -52,6 +53,7 @@ impl Cluster {
             done: Vec::new(),
             history: Vec::new(),
             is_invalid: false,
+            is_marathon_down: false,
             fake: Fake::default(),
         }
     }
@@ -124,6 +126,7 @@ impl Services for Cluster {
                 }
                 http(&json!({"elected_time": 1, "slaves": agents}))
             }
+            Question::Http(_) if self.is_marathon_down => Answer::Nothing,
             Question::Http(request) if request.method == "GET" => self.get(&request.path),
             Question::Http(request)
                 if self.fake.elapsed < self.locked_until && !request.path.ends_with("force=true") =>

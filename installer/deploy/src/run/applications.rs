@@ -181,8 +181,8 @@ impl Run<'_> {
             let view = match self.query_view(polls > 1) {
                 Some(Ok(view)) => view,
                 Some(Err(Stop::Because(why))) if self.options.cluster.has("site-mesos-master") => {
-                    let help = "Check the site's masters and Marathon, and their ports in the inventory. Or \
-                         accept the loss of tasks with `--no-drain`.";
+                    let help = "Check the site's masters and Marathon, and their ports in the inventory. To \
+                         accept the loss of tasks, pass `--no-drain` to `apply`, or set `drain = \"never\"` in `[rollout]`.";
                     return Ok(vec![
                         Finding::new("drain", None, Level::Failed, why.message).with_remedy(help),
                     ]);

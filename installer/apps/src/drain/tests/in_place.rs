@@ -121,6 +121,13 @@ fn a_reset_spreads_only_the_applications_that_can_move() {
 }
 
 #[test]
+fn a_reset_does_not_take_a_silent_marathon_for_an_empty_one() {
+    let drain = BeforeReset(Move { resets: true, ..before_docker(Departure::Never) });
+    let mut cluster = Cluster { is_marathon_down: true, ..cluster(&gathered(), pinned()) };
+    assert!(message(drain.run(&mut cluster, &Drains::default())).contains("Marathon"));
+}
+
+#[test]
 fn a_reset_waits_for_a_restarting_agent_but_not_for_a_dead_one() {
     let drain = BeforeReset(Move { resets: true, ..before_docker(Departure::Never) });
     for (inactive_until, is_spread) in [(Duration::from_secs(5), true), (Duration::MAX, false)] {
