@@ -62,7 +62,13 @@ pub(super) fn check_in_advance(
     let built = PackageSet::open(directory).map(|set| set.manifest.builds).unwrap_or_default();
     let new = packages.iter().filter(|name| !built.contains_key(**name));
     let recipes = new.filter_map(|name| release.packages.get(*name));
-    results.extend(space::check_estimates(request.out, recipes, &wanted, options));
+    results.extend(space::check_estimates(
+        request.out,
+        &publish::topdirs(directory),
+        recipes,
+        &wanted,
+        options,
+    ));
     BuildError::all(results)
 }
 

@@ -41,6 +41,15 @@ pub(super) struct OutputDirectory {
     _lock: Lock,
 }
 
+fn work_of(repository: &Utf8Path) -> Utf8PathBuf {
+    repository.with_file_name(format!(".work-{}", repository.file_name().unwrap_or_default()))
+}
+
+/// The directory in which the packages of a repository are built.
+pub(super) fn topdirs(repository: &Utf8Path) -> Utf8PathBuf {
+    work_of(repository).join("build")
+}
+
 impl OutputDirectory {
     /// Locks `OUT/<release>/<distro>` for `arch`; the lock is released on drop or when the process dies.
     pub(super) fn lock(out: &Utf8Path, release: &str, distro: &str, arch: &str) -> Result<Self, BuildError> {
@@ -54,7 +63,7 @@ impl OutputDirectory {
         let place = Self {
             directory: parent.join(arch),
             logs: parent.join(format!("logs-{arch}")),
-            work: parent.join(format!(".work-{arch}")),
+            work: work_of(&parent.join(arch)),
             _lock: lock,
         };
         // Stop if the existing repository was written in a newer format. Otherwise the build would treat the unreadable
@@ -74,7 +83,7 @@ impl OutputDirectory {
     }
 
     pub(super) fn topdir(&self, package: &PackageName) -> Utf8PathBuf {
-        self.work.join("build").join(package.as_str())
+        topdirs(&self.directory).join(package.as_str())
     }
 
     /// The directory that holds a package's finished but unpublished build with the cache key `key`.

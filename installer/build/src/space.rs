@@ -33,18 +33,23 @@ pub(super) fn check<'a>(directory: &Utf8Path, jobs: impl Iterator<Item = &'a Job
         })
         .sum();
     keeps_modes(directory)?;
-    has_room(directory, needed, "--out")
+    has_room(directory, needed, 0, "--out")
 }
 
 /// Checks the output directory and the download cache for free space. Uses estimates, because the sizes of the sources
-/// are not known yet. Neither directory has to exist.
+/// are not known yet. Neither directory has to exist. A build first deletes what failed ones have left in `leftovers`.
 pub(super) fn check_estimates<'a>(
     out: &Utf8Path,
+    leftovers: &Utf8Path,
     recipes: impl Iterator<Item = &'a Recipe>,
     sources: &[SourceRequest<'_>],
     options: &Options,
 ) -> Vec<Result<(), BuildError>> {
     let builds: u64 = recipes.map(|recipe| u64::from(recipe.disk_mib) << 20).sum();
+    let files = walkdir::WalkDir::new(leftovers)
+        .into_iter()
+        .filter_map(|entry| entry.ok()?.path().symlink_metadata().ok());
+    let freed = files.map(|file| file.blocks() * 512).sum();
     let absent = sources.iter().filter(|wanted| !is_here(wanted, options));
     let downloads: u64 = absent.map(|wanted| download_size(wanted.source)).sum();
     let (out, store) = (existing(out), existing(&options.store));
@@ -52,9 +57,9 @@ pub(super) fn check_estimates<'a>(
     let mut results = vec![is_writable(out, "--out").and_then(|()| keeps_modes(out))];
     results.extend((downloads > 0).then(|| is_writable(store, "--cache")));
     if disk(out) == disk(store) {
-        results.push(has_room(out, builds + downloads, "--out"));
+        results.push(has_room(out, builds + downloads, freed, "--out"));
     } else {
-        results.extend([has_room(out, builds, "--out"), has_room(store, downloads, "--cache")]);
+        results.extend([has_room(out, builds, freed, "--out"), has_room(store, downloads, 0, "--cache")]);
     }
     results
 }
@@ -101,10 +106,10 @@ fn keeps_modes(directory: &Utf8Path) -> Result<(), BuildError> {
     Err(BuildError::File { file: directory.to_string(), problem })
 }
 
-fn has_room(directory: &Utf8Path, needed: u64, option: &'static str) -> Result<(), BuildError> {
+fn has_room(directory: &Utf8Path, needed: u64, freed: u64, option: &'static str) -> Result<(), BuildError> {
     let stat = rustix::fs::statvfs(directory.as_std_path())
         .map_err(|error| BuildError::io(format!("checking the free space in {directory}"), error.into()))?;
-    let free = stat.f_bavail.saturating_mul(stat.f_frsize);
+    let free = stat.f_bavail.saturating_mul(stat.f_frsize).saturating_add(freed);
     if free >= needed {
         return Ok(());
     }

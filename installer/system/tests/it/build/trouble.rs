@@ -66,11 +66,11 @@ fn a_build_that_filled_the_disk_does_not_block_the_next() {
     let (data, tool) = (Data::new(), Tool::new());
     data.write(
         "base.spec.tera",
-        &Data::base().replace("%install", "%build\nhead -c 50M /dev/zero >objects\n%install"),
+        &Data::base().replace("%install", "%build\nhead -c 210M /dev/zero >objects\n%install"),
     );
-    let script = r#"mkdir disk && mount -t tmpfs -o size=40m none disk || exit
-        build() { "$0" --data "$1" build --release tiny --out disk base; }
-        ! build "$1" && sed -i /objects/d "$1/specs/base.spec.tera" && build "$1""#;
+    let script = r#"mkdir disk && mount -t tmpfs -o size=200m none disk || exit
+        build() { "$0" --data "$1" build --release tiny --out disk base $2; }
+        ! build "$1" && sed -i /objects/d "$1/specs/base.spec.tera" && build "$1" --check && build "$1""#;
     let arguments = ["--mount", "sh", "-c", script, system::TOOL, data.directory.as_str()];
     tool::run("unshare", &arguments, &tool.directory).ended(0).says(&["No space left"]);
 }
