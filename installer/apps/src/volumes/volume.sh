@@ -97,7 +97,7 @@ with tarfile.open(fileobj=getattr(sys.stdout, "buffer", sys.stdout), mode="w|", 
 extract() {
     program=$(archiver) || return
     if [[ $program == */tar ]]; then
-        "$program" -x -p -b 512 -B -f - --numeric-owner --acls --xattrs -C "$1"
+        "$program" -x -p -b 512 -B -f - --numeric-owner --acls --xattrs --xattrs-include='*' --xattrs-exclude=security.selinux -C "$1"
     else
         (cd / && "$program" -E -s -c 'import os, sys, tarfile
 root = os.path.realpath(sys.argv[1])
