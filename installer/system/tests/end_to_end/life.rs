@@ -72,6 +72,7 @@ fn a_night_on_call() {
         ("a bad deployment", on_call::a_bad_deployment_fails_early_and_is_undone),
         ("tasks that keep dying", on_call::tasks_that_keep_dying_are_reported_with_the_cause),
         ("use and history", on_call::use_and_history_are_reported_even_without_a_host),
+        ("a new default", on_call::a_new_default_stops_no_nightly_job),
     ]);
 }
 

@@ -228,3 +228,20 @@ pub(crate) fn use_and_history_are_reported_even_without_a_host(lab: &mut Lab) {
     );
     lab.set_hosts(reachable);
 }
+
+/// The hosts look as if an earlier version had installed them, whose default was to leave the firewall alone.
+pub(crate) fn a_new_default_stops_no_nightly_job(lab: &mut Lab) {
+    lab.set("access", "firewall", "host");
+    lab.apply().exit(0);
+    lab.unset("access", "firewall");
+    for host in ["master-1", "agent-1", "agent-2"] {
+        lab.on(
+            host,
+            r#"sed -i -E '0,/("version": ?")[^"]*/s//\10.8.0/' /var/lib/calico-mesos-install/receipt.json"#,
+        );
+    }
+    lab.run("plan", &[]).exit(4);
+    lab.run("status", &[]).exit(0);
+    lab.run("backup", &["--out", lab.path("c.backup").as_str()]).exit(0);
+    lab.set("access", "firewall", "host");
+}
