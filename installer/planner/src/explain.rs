@@ -6,29 +6,57 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use model::HostName;
 use model::diagnostic::{commas, quantity};
 
-use crate::plan::{HostPlan, ManualStep};
+use crate::plan::{HostPlan, ManualStep, PlanError, plan};
 use crate::rollout::{Gate, GateId, Graph, Opens, PlannedHost, graph};
 use config::desired::DesiredHost;
 use config::inventory::Rollout;
 use config::render::built_in_library;
+use facts::Facts;
+use repository::PackageSet;
 
-/// The plans and the rollout graph from which each host's instructions are generated.
+/// How many hosts with the same roles are planned. That is more than an ensemble has. Further hosts add no step, and the
+/// plan of each holds a line for every host.
+const ALIKE: usize = 15;
+
+/// The plan and the rollout graph from which a host's instructions are generated.
 #[derive(Debug)]
 pub struct Explanation<'a> {
     cluster: &'a str,
-    hosts: &'a [(DesiredHost, HostPlan)],
+    hosts: &'a [DesiredHost],
+    index: usize,
+    plan: HostPlan,
     graph: Graph,
 }
 
 impl<'a> Explanation<'a> {
-    /// `hosts` contains each host's desired state, and the plan that the host would get if nothing were installed on
-    /// it.
-    pub fn new(cluster: &'a str, hosts: &'a [(DesiredHost, HostPlan)], rollout: Rollout) -> Self {
-        let members = hosts.iter().map(|(desired, plan)| PlannedHost { desired, plan: Some(plan) });
-        Self { cluster, hosts, graph: graph(&members.collect::<Vec<_>>(), rollout) }
+    /// Explains the host at `index`, as if nothing were installed on any of the `hosts`.
+    ///
+    /// # Errors
+    /// A host cannot be planned.
+    pub fn new(
+        cluster: &'a str,
+        hosts: &'a [DesiredHost],
+        index: usize,
+        packages: Option<&PackageSet>,
+        rollout: Rollout,
+    ) -> Result<Self, PlanError> {
+        let (bare, mut counts, mut others) = (Facts::of_bare_host(), BTreeMap::new(), BTreeMap::new());
+        for (position, desired) in hosts.iter().enumerate().filter(|(position, _)| *position != index) {
+            if *counts.entry(&desired.roles).and_modify(|count| *count += 1).or_insert(1) <= ALIKE {
+                others.insert(position, plan(desired, &bare, packages)?);
+            }
+        }
+        let plan = plan(&hosts[index], &bare, packages)?;
+        let plan_of = |position| if position == index { Some(&plan) } else { others.get(&position) };
+        let members = hosts.iter().zip(0..).map(|(desired, at)| PlannedHost { desired, plan: plan_of(at) });
+        let graph = graph(&Vec::from_iter(members), rollout);
+        Ok(Self { cluster, hosts, index, plan, graph })
+    }
+
+    pub fn plan(&self) -> &HostPlan {
+        &self.plan
     }
 
     /// The graph that orders the steps of all hosts.
@@ -36,19 +64,16 @@ impl<'a> Explanation<'a> {
         &self.graph
     }
 
-    /// The manual installation steps for one host, in Markdown; empty if the host does not exist.
-    pub fn of(&self, host: &HostName) -> String {
-        let Some(index) = self.hosts.iter().position(|(desired, _)| desired.host == *host) else {
-            return String::new();
-        };
-        let (desired, plan) = &self.hosts[index];
+    /// The manual installation steps, in Markdown.
+    pub fn page(&self) -> String {
+        let (index, desired, plan) = (self.index, &self.hosts[self.index], &self.plan);
         let library = built_in_library();
         let (mut nodes, mut functions) = (Vec::new(), BTreeMap::new());
         for node in self.graph.nodes.iter().filter(|node| node.host == index) {
             let actions = node.steps.iter().map(|step| &plan.steps[*step].action);
             let mut steps: Vec<ManualStep> = Vec::new();
             for action in actions {
-                let mut next = action.kind().manual_step(host);
+                let mut next = action.kind().manual_step(&desired.host);
                 if action.starts_unit().is_some() {
                     functions.extend(library.unlink(&mut next.commands));
                 }
@@ -93,7 +118,7 @@ impl<'a> Explanation<'a> {
 
     /// The names of the hosts that these graph nodes run on, separated by commas.
     fn hosts(&self, nodes: &[usize]) -> String {
-        let host = |node: &usize| Some(self.hosts.get(self.graph.nodes.get(*node)?.host)?.0.host.as_str());
+        let host = |node: &usize| Some(self.hosts.get(self.graph.nodes.get(*node)?.host)?.host.as_str());
         commas(nodes.iter().filter_map(host))
     }
 }

@@ -10,9 +10,7 @@ use crate::support::load;
 use config::desired::DesiredHost;
 use config::inventory::Inventory;
 use config::resolve::Cluster;
-use facts::Facts;
 use model::diagnostic::{Explain as _, Explanation, suggestion};
-use planner::plan::{self, HostPlan, PlanError};
 use repository::{PackageSet, Repository, signature};
 
 /// Arguments of `explain`.
@@ -43,13 +41,12 @@ pub struct Args {
 pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
     let mut loaded = load::load(common, &args.inventory)?;
     let names = || loaded.hosts.iter().map(|host| host.host.as_str());
-    let Some(host) = loaded.hosts.iter().find(|host| host.host.as_str() == args.host) else {
+    let Some(index) = loaded.hosts.iter().position(|host| host.host.as_str() == args.host) else {
         let help = suggestion(&args.host, "hosts", names());
         return Err(Failure::usage(Explanation::new(format!("unknown host `{}`", args.host), help)));
     };
-    let host = host.host.clone();
     if let Some(var) = &args.var {
-        println!("{}", value(&loaded.cluster, host.as_str(), var)?);
+        println!("{}", value(&loaded.cluster, &args.host, var)?);
         return Ok(Exit::Done);
     }
     let Inventory { packages, release, .. } = &loaded.inventory;
@@ -64,17 +61,9 @@ pub(super) fn run(common: &Common, args: &Args) -> Result<Exit, Failure> {
         }
     };
     without_versions(&mut loaded.hosts, packages);
-    let bare = Facts::of_bare_host();
-    let with_plan = |desired: DesiredHost| {
-        let plan = plan::plan(&desired, &bare, packages)?;
-        Ok((desired, plan))
-    };
-    let hosts: Result<Vec<(DesiredHost, HostPlan)>, PlanError> =
-        loaded.hosts.into_iter().map(with_plan).collect();
-    let hosts = hosts.map_err(Failure::usage)?;
     let Inventory { name, rollout, .. } = &loaded.inventory;
-    let explanation = planner::explain::Explanation::new(name, &hosts, *rollout);
-    show_verbatim(&explanation.of(&host));
+    let explanation = planner::explain::Explanation::new(name, &loaded.hosts, index, packages, *rollout);
+    show_verbatim(&explanation.map_err(Failure::usage)?.page());
     Ok(Exit::Done)
 }
 

@@ -39,3 +39,14 @@ block_lines() {
         if (source == "" && (is_outdated || at != found_count)) print "# The other lines of the file repeat names, or no longer have them."
     }' "$2"
 }
+
+# first_block_lines PATH FILE WANTED: like block_lines, for a file that has no block, or is missing. A new block in /etc/hosts would
+# hide the domain that `hostname -f` gives.
+first_block_lines() {
+    others=$2 full=''
+    [ -f "$2" ] || others=/dev/null
+    if [ "${1%/etc/hosts}" != "$1" ]; then
+        full=$(timeout 10 getent ahosts "$(uname -n)" | awk -v own="$(uname -n)." 'index($3, own) == 1 { print $3; exit }')
+    fi
+    block_lines "$1" "$others" "$3" "$full"
+}

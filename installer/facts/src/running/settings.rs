@@ -24,6 +24,9 @@ const OF_PACKAGE: &str = "--add-opens -Djava.library.path -Djava.util.logging. -
                           -Dzookeeper.admin. -Dzookeeper.jmx. -Dzookeeper.log. -Dzookeeper.root. \
                           -Dzookeeper.snapshot.trust -XX:OnOutOfMemoryError -classpath -cp -jar";
 
+/// The options with which `specs/files/zookeeper-server` begins.
+const OF_START_SCRIPT: &str = "-Xmx512m -XX:+ExitOnOutOfMemoryError";
+
 /// Parses entries of the form `NAME=VALUE`, and skips comments.
 pub fn assignments<'a>(entries: impl Iterator<Item = &'a str>) -> Settings {
     let pairs =
@@ -143,6 +146,7 @@ fn own_java_options(options: &str) -> String {
         let is_option = word.strip_prefix('-').is_some_and(|name| !name.starts_with(char::is_numeric));
         is_option && !OF_PACKAGE.split_whitespace().any(|prefix| word.starts_with(prefix))
     };
+    let options = options.strip_prefix(OF_START_SCRIPT).unwrap_or(options);
     Vec::from_iter(options.split_whitespace().filter(is_own)).join(" ")
 }
 
@@ -155,5 +159,17 @@ fn split_pairs(settings: &mut Settings, flag: &str) {
     for (name, value) in text.split([';', '\n']).filter_map(|pair| pair.split_once(':')) {
         let entry = settings.entry(format!("{flag}/{}", name.trim()));
         entry.and_modify(|values| values.extend(["\n", value])).or_insert_with(|| value.trim().to_owned());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_options_of_our_start_script_are_no_settings() {
+        let script = include_str!("../../../../specs/files/zookeeper-server");
+        let options = script.split_once("exec \"$java\" ").unwrap().1.replace("${JVMFLAGS:-}", "-Xmx2g");
+        assert_eq!(own_java_options(&options), "-Xmx2g");
     }
 }

@@ -7,10 +7,9 @@ use std::process::{Command, Stdio};
 use config::desired::DesiredHost;
 use config::inventory::Rollout;
 use data::Data;
-use facts::Facts;
 use model::Digest;
 use planner::explain::Explanation;
-use planner::plan::{Action, HostPlan, plan};
+use planner::plan::Action;
 
 const INVENTORY: &str = r#"
 [cluster]
@@ -30,20 +29,14 @@ roles = ["agent"]
 attributes = { rack = "it's\"a\"" }
 "#;
 
-fn planned(desired: Vec<DesiredHost>) -> Vec<(DesiredHost, HostPlan)> {
-    let (bare, set) = (Facts::of_bare_host(), testkit::fixtures::packages(&desired));
-    let plan = |host: &DesiredHost| plan(host, &bare, Some(&set)).unwrap();
-    desired.into_iter().map(|host| (host.clone(), plan(&host))).collect()
-}
-
-fn explained(hosts: &[(DesiredHost, HostPlan)]) -> Explanation<'_> {
-    Explanation::new("demo", hosts, Rollout::default())
+fn explained(hosts: &[DesiredHost], index: usize) -> Explanation<'_> {
+    let packages = testkit::fixtures::packages(hosts);
+    Explanation::new("demo", hosts, index, Some(&packages), Rollout::default()).unwrap()
 }
 
 /// The page of the first host.
 fn page(desired: Vec<DesiredHost>) -> String {
-    let first = desired[0].host.clone();
-    explained(&planned(desired)).of(&first)
+    explained(&desired, 0).page()
 }
 
 /// Stand-ins for programs, which only print their arguments; `install` writes below `$ROOT`.
@@ -131,23 +124,25 @@ fn wanted(action: &Action) -> String {
 
 #[test]
 fn who_follows_the_page_does_what_the_plan_does() {
-    let desired = testkit::fixtures::rendered(INVENTORY, &Data::built_in()).unwrap();
-    let hosts = planned(desired);
-    let explanation = explained(&hosts);
-    let graph = explanation.graph();
-    for (index, (host, plan)) in hosts.iter().enumerate() {
+    let hosts = testkit::fixtures::rendered(INVENTORY, &Data::built_in()).unwrap();
+    for (index, host) in hosts.iter().enumerate() {
+        let explanation = explained(&hosts, index);
+        let (graph, plan) = (explanation.graph(), explanation.plan());
         let root = tempfile::tempdir().unwrap();
-        let did = follow(&explanation.of(&host.host), root.path());
+        let did = follow(&explanation.page(), root.path());
         let nodes = graph.nodes.iter().filter(|node| node.host == index);
         let steps: Vec<usize> = nodes.flat_map(|node| node.steps.iter().copied()).collect();
         assert_eq!(steps.len(), plan.steps.len(), "the graph has every step once");
         let wanted: Vec<String> = steps.iter().map(|step| wanted(&plan.steps[*step].action)).collect();
         assert_eq!(did, wanted, "{}", host.host);
         for (path, block) in &host.blocks {
-            let written = fs_err::read_to_string(root.path().join(path.relative())).unwrap();
+            let written = root.path().join(path.relative());
             let before = fs_err::read_to_string(path.as_str()).unwrap();
-            let ours = format!("# BEGIN calico-mesos-install\n{}# END calico-mesos-install\n", block.content);
-            assert_eq!(written, ours + &before, "{path}");
+            assert!(fs_err::read_to_string(&written).unwrap().ends_with(&before), "{path}");
+            // The facts read it in this way.
+            let script = format!("{}block_lines {path} \"$0\"", config::shell::BLOCK);
+            let read = Command::new("sh").args(["-c", &script]).arg(written).output().unwrap();
+            assert_eq!(String::from_utf8(read.stdout).unwrap(), block.content.joined(), "{path}");
         }
         for (path, file) in host.files.iter().filter(|(_, file)| file.only_with.is_none()) {
             let written = fs_err::read_to_string(root.path().join(path.relative())).unwrap();
@@ -196,4 +191,20 @@ fn others_are_waited_for_where_the_graph_does() {
     Wait until `mesos-master.service` is healthy
     ");
     assert!(page.contains("healthy on 2 of 3 hosts: master-1, master-2, master-3"));
+}
+
+#[test]
+fn more_agents_add_no_steps() {
+    let headings = |agents: u8| {
+        let inventory = INVENTORY.replace("agent-1", &format!("agent-{{1..{agents}}}"));
+        let inventory = inventory.replace("10.0.0.4", &format!("10.0.1.{{1..{agents}}}"));
+        let hosts = testkit::fixtures::rendered(&inventory, &Data::built_in()).unwrap();
+        [0, 3, hosts.len() - 1].map(|index| {
+            let page = explained(&hosts, index).page();
+            // The values of settings can list the hosts.
+            let headings = page.lines().filter(|line| line.starts_with("## "));
+            Vec::from_iter(headings.map(|line| line.split(" to `").next().unwrap().to_owned()))
+        })
+    };
+    assert_eq!(headings(30), headings(4));
 }

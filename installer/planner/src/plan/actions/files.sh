@@ -131,14 +131,9 @@ has_block() {
     [ -n "$first" ] && [ -n "$last" ] && [ "$first" -lt "$last" ]
 }
 
-# Prints the block for the wanted lines in $1. A new one in /etc/hosts would hide the domain that `hostname -f` gives.
+# Prints the block for the wanted lines in $1.
 new_block() {
-    others=$name full=''
-    [ -f "$name" ] || others=/dev/null
-    if [ "${path%/etc/hosts}" != "$path" ] && ! has_block; then
-        full=$(timeout 10 getent ahosts "$(uname -n)" | awk -v own="$(uname -n)." 'index($3, own) == 1 { print $3; exit }')
-    fi
-    block_lines "$path" "$others" "$1" "$full"
+    if has_block; then block_lines "$path" "$name" "$1"; else first_block_lines "$path" "$name" "$1"; fi
 }
 
 # Prints the file with the block whose lines are in $1, or without the block if $1 is empty. The block keeps its

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use config::desired::BlockText;
+use config::shell::{BLOCK, joined};
 use model::{Digest, HostName, HostPath, UnitName};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -58,14 +59,16 @@ impl ActionKind for WriteBlock {
     }
 
     fn manual_step(&self, _host: &HostName) -> ManualStep {
-        let (path, content) = (quoted(self.path.as_str()), self.content.get());
-        let ours = quoted(&format!("# BEGIN calico-mesos-install\n{content}# END calico-mesos-install"));
+        let (path, wanted) = (quoted(self.path.as_str()), quoted(&self.content.get().joined()));
         // The shell command reads the whole file into a variable first, because it then overwrites the same file.
         let commands = format!(
-            "before=$(cat {path} 2>/dev/null || true)\nprintf '%s\\n' {ours} \"$before\" | install -D -o root -g root \
-             -m 0644 /dev/stdin {path}"
+            "{}ours=$(printf %s {wanted} | first_block_lines {path} {path} /dev/stdin)\n\
+             before=$(cat {path} 2>/dev/null || true)\n\
+             printf '%s\\n' '# BEGIN calico-mesos-install' \"$ours\" '# END calico-mesos-install' \"$before\" |\n    \
+             install -D -o root -g root -m 0644 /dev/stdin {path}",
+            joined([BLOCK])
         );
         ManualStep::new(format!("Add the cluster's lines to `{}`", self.path), commands)
-            .text("They go at the top of the file; the existing lines are kept.")
+            .text("They go at the top of the file, without the names that it has already. The existing lines are kept.")
     }
 }
