@@ -129,8 +129,8 @@ class Cluster:
         return rendered
 
     @contextlib.contextmanager
-    def booted(self, *options: str) -> Iterator[list[Host]]:
-        with self.bed.booted(MASTERS, AGENTS, "--var", f"bench_note={self.note}", *options) as hosts:
+    def booted(self) -> Iterator[list[Host]]:
+        with self.bed.booted(MASTERS, AGENTS, "--var", f"bench_note={self.note}") as hosts:
             self.edit("roles = [", 'roles = ["bench-notes", ')
             yield hosts
 
