@@ -12,9 +12,10 @@ pub type Settings = BTreeMap<String, String>;
 /// The maximum number of settings of a program.
 const MOST: usize = 500;
 
-/// The variables that systemd and shells set. A trailing `_` matches any suffix.
-const AMBIENT: &str = "HOME INVOCATION_ID JOURNAL_STREAM LANG LANGUAGE LC_ LISTEN_ LOGNAME MEMORY_PRESSURE_ \
-                       NOTIFY_SOCKET OLDPWD PATH PWD SHELL SHLVL SYSTEMD_ TERM USER _ container";
+/// The variables that systemd, supervisord, logins and shells set. A trailing `_` matches any suffix.
+const AMBIENT: &str = "HOME INVOCATION_ID JOURNAL_STREAM LANG LANGUAGE LC_ LISTEN_ LOGNAME MAIL \
+                       MEMORY_PRESSURE_ NOTIFY_SOCKET OLDPWD PATH PWD SHELL SHLVL SSH_ SUDO_ SUPERVISOR_ SYSTEMD_ TERM \
+                       USER XDG_ _ container";
 
 /// The variables that `mesos-init-wrapper` has already converted to flags.
 const OF_WRAPPER: &str = "CLUSTER IP ISOLATION LOGS MASTER PORT ZK";

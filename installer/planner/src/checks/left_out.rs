@@ -112,7 +112,8 @@ fn absent_members(input: &Input<'_>, asked: &[(Question, Answer)], role: &RoleNa
         has_failed(asked, &member.address, member.port) && input.leaves_out(member.name.as_str())
     };
     let absent: Vec<&str> = members.iter().filter(is_absent).map(|member| member.name.as_str()).collect();
-    (members.len() - absent.len() < majority(members.len())).then(|| few(absent))
+    // Masters that the site manages are no members.
+    (!absent.is_empty() && members.len() - absent.len() < majority(members.len())).then(|| few(absent))
 }
 
 /// The host's units that are members of an ensemble, are currently healthy, and will be restarted by the host's plan.

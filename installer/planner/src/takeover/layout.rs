@@ -11,9 +11,9 @@ use model::diagnostic::{Explanation, few};
 
 const HELP: &str = "Do not stop these daemons or change how they start: that loses tasks. Keep ZooKeeper and etcd as \
      `[external.*]`. Leave masters and Marathon as they are with `init --import --calico-only`. For agents, add \
-     `--replace-agents`, and then replace one at a time: scale applications with volumes there to 0, run `pkill -USR1 \
-     mesos-slave` so that its tasks move, remove the daemon from whatever starts it, and run `apply` with `--limit` for \
-     that agent and the hosts that are no agents.";
+     `--replace-agents`, and then replace one at a time, in the inventory's order: scale applications with volumes there \
+     to 0, run `pkill -USR1 mesos-slave` so that its tasks move, remove the daemon from whatever starts it, move \
+     /etc/mesos-slave aside, and run `apply` with `--limit` for that agent and the hosts that are no agents.";
 
 /// Why the tool cannot take over a program on a host; `None` if it can, or if the program does not run there.
 pub(crate) fn obstacle(running: &Running, program: Program) -> Option<String> {

@@ -13,13 +13,14 @@ use testkit::page::root;
 /// Other seeds than the default ones, separated by spaces.
 const SEEDS: &str = "CALICO_MESOS_INSTALL_TEST_SITES";
 
-/// The arguments of `scripts/handmade/vary-agent`, and the options of the import. The known layouts come more often, since
-/// only they can do harm.
-const CHOICES: [&[&str]; 5] = [
+/// The arguments of `scripts/handmade/vary` for the agents and for the master, and the options of the import. The known
+/// layouts come more often, since only they can do harm.
+const CHOICES: [&[&str]; 6] = [
     &["package", "package", "package", "flags", "flags", "wrapper", "unit", "supervisor", "nohup"],
     &["process", "process", "control-group"],
     &["none", "harmless", "killing", "failing"],
     &["none", "none", "attribute"],
+    &["", "", "", "", "masters"],
     &["", "--calico-only"],
 ];
 
@@ -42,46 +43,50 @@ fn take_over(seed: u64) {
         choices[BuildHasherDefault::<DefaultHasher>::default().hash_one((seed, choices)) as usize
             % choices.len()]
     };
-    let [shape @ .., kind] = CHOICES.map(draw);
-    println!("seed {seed}: {shape:?} {kind}");
+    let [shape @ .., masters, mut kind] = CHOICES.map(draw);
+    println!("seed {seed}: {shape:?} {masters} {kind}");
     let site = Site::install(&format!("existing-generated-{seed}"), "plain", 1);
-    let script = fs_err::read_to_string(root().join("scripts/handmade/vary-agent")).unwrap();
-    site.on_agents(&format!(
-        "cat >/root/vary-agent <<'SCRIPT'\n{script}SCRIPT\nbash /root/vary-agent {}",
-        shape.join(" ")
-    ));
+    let script = fs_err::read_to_string(root().join("scripts/handmade/vary")).unwrap();
+    let vary = |words: &str| format!("cat >/root/vary <<'SCRIPT'\n{script}SCRIPT\nbash /root/vary {words}");
+    if !masters.is_empty() {
+        site.lab.on("master-1", &vary(masters));
+    }
+    site.on_agents(&vary(&shape.join(" ")));
     site.fixture(&["mark"]);
     assert!(site.on_agents(TASKS).iter().any(|list| !list.is_empty()), "the site has tasks");
 
     let import = |options: &str| {
         let master = site.lab.address(101);
-        site.try_run(&format!(
-            "calico-mesos-install init --import root@{master} {kind} {options} >inventory.toml"
-        ))
+        site.try_run(&format!("calico-mesos-install init --import root@{master} {options} >inventory.toml"))
     };
-    let imported = import("");
-    let mut remedies = if imported.status == 0 { site.apply("") } else { Some(imported.stderr) };
-    let mut has_edit = shape[3] != "none";
-    while let Some(remedy) = remedies.take() {
-        println!("following: {remedy}");
-        if remedy.contains("--replace-agents") {
-            let imported = import("--replace-agents").exit(0);
-            return site.replace_agents(kind, &imported.stderr);
+    let (mut agents, mut has_edit) = ("", shape[3] != "none");
+    loop {
+        let imported = import(&format!("{kind} {agents}"));
+        if imported.stderr.contains("so empty it before `apply`") {
+            return site.replace_agents(kind);
         }
-        assert!(
-            remedy.to_lowercase().contains("undo") && std::mem::take(&mut has_edit),
-            "this remedy is new, or has not helped"
-        );
-        site.on_agents("bash /root/vary-agent undo-edit");
-        import("").exit(0);
-        remedies = site.apply("");
+        let fix = match (imported.status == 0).then(|| site.apply("")) {
+            Some(run) if run.status == 4 => fixes(&run),
+            Some(_) => return,
+            None => imported.stderr,
+        };
+        println!("following: {fix}");
+        if fix.contains("mesos-master runs") && kind.is_empty() {
+            kind = "--calico-only";
+        } else if fix.contains("--replace-agents") && agents.is_empty() {
+            agents = "--replace-agents";
+        } else {
+            let undoes = fix.to_lowercase().contains("undo") && std::mem::take(&mut has_edit);
+            assert!(undoes, "this fix is new, or has not helped");
+            site.on_agents("bash /root/vary undo-edit");
+        }
     }
 }
 
 impl Site {
-    /// Runs `apply`, and asserts the invariant. Returns the remedies of a refusal.
+    /// Runs `apply`, and asserts the invariant.
     #[allow(clippy::print_stdout, reason = "the outcome is a result of the test")]
-    fn apply(&self, options: &str) -> Option<String> {
+    fn apply(&self, options: &str) -> Run {
         let (tasks, setup) = (self.on_agents(TASKS), self.on_agents(SETUP));
         let run = self.try_run(&format!("calico-mesos-install apply inventory.toml --yes {options}"));
         let plans = run.events.iter().filter(|event| event["type"] == "takeover" || event["type"] == "plan");
@@ -104,11 +109,13 @@ impl Site {
             1 => assert!(lost.len() <= 1, "{run}"),
             _ => assert!(run.status == 4 && lost.is_empty() && self.on_agents(SETUP) == setup, "{run}"),
         }
-        (run.status == 4).then(|| remedies(&run))
+        let errors = run.events.iter().filter(|event| event["type"] == "host" && !event["error"].is_null());
+        errors.for_each(|event| println!("{}: {:.2000}", event["name"], event["error"].to_string()));
+        run
     }
 
     /// Follows `docs/existing-clusters.md#replace-the-agents`.
-    fn replace_agents(&self, kind: &str, warnings: &str) {
+    fn replace_agents(&self, kind: &str) {
         let masters = if kind.is_empty() { "@mesos-master" } else { "@site-mesos-master" };
         let marathon = format!(
             "curl -fsS -X PUT -H 'Content-Type: application/json' {}:8080/v2/apps/db?force=true",
@@ -121,16 +128,13 @@ impl Site {
                 &format!("{marathon} -d '{{\"instances\": {count}}}'"),
             )
         };
-        if !warnings.contains("replace-the-agents") && self.apply("").is_none() {
-            return;
-        }
         scale(0);
         for agent in AGENTS {
             self.lab.on(agent, "pkill -USR1 mesos-slave");
             self.lab.eventually_on(agent, "the tasks to end", &format!("[ -z \"$({TASKS})\" ]"));
-            self.lab.on(agent, "bash /root/vary-agent remove");
+            self.lab.on(agent, "bash /root/vary remove");
             let limit = format!("--limit @etcd,{masters},{agent}");
-            assert_eq!(self.apply(&limit), None);
+            self.apply(&limit).exit(0);
         }
         scale(1);
         self.run("calico-mesos-install apply inventory.toml --yes");
@@ -140,7 +144,7 @@ impl Site {
     }
 }
 
-fn remedies(run: &Run) -> String {
+fn fixes(run: &Run) -> String {
     let failures = run
         .events
         .iter()
