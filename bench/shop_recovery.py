@@ -135,6 +135,11 @@ class Recovery:
         apps, has_followed = self._apps(), False
         if not apps or not all(map(self.shop.is_registered, self.shop.hosts("agent"))):
             return False
+        for finding in status.findings("applications"):
+            for app in re.findall(r"`apps restart INVENTORY (\S+) --force`", finding["seen"]):
+                with self.operator.request():
+                    self.operator.run("apps restart", app, "--force")
+                has_followed = True
         for name, arguments in advice(status).items():
             database = self.observer.databases[name]
             if not database.violations and (name not in lacks or self._may_need_command(database, apps.get(name))):

@@ -219,6 +219,13 @@ impl App {
         self.live_tasks().filter(|task| self.is_outdated(task))
     }
 
+    /// Whether a deployment has started too many tasks to finish. Marathon replaces a lost new task again when that is
+    /// dropped, and then waits for exactly `instances` (`checkFinished` in TaskReplaceActor.scala of 1.1.5).
+    pub(crate) fn has_overshot(&self) -> bool {
+        let new = self.serving_tasks().filter(|task| task.version.as_ref() == Some(&self.version));
+        self.is_deploying() && new.count() as u64 > self.instances
+    }
+
     fn is_outdated(&self, task: &Task) -> bool {
         task.version.is_some() && task.version < self.version_info.last_config_change_at
     }

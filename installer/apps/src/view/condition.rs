@@ -136,6 +136,13 @@ impl View {
         if app.is_paused {
             return (Condition::Waiting, None);
         }
+        if app.has_overshot() {
+            let cause = format!(
+                "Marathon has started too many tasks to finish its deployment; run `apps restart INVENTORY {} --force`",
+                app.id
+            );
+            return (Condition::Stuck, Some(cause));
+        }
         let running = app.tasks.iter().filter(|task| task.is_running());
         let unhealthy: Vec<&Task> = running.clone().filter(|task| task.is_healthy() == Some(false)).collect();
         let is_short = (running.clone().count() as u64) < app.instances;
@@ -285,6 +292,10 @@ impl Failure {
         let message = match Cause::of_message(&self.message) {
             // The message has pages of statistics, and a limit that includes the executor's memory.
             cause @ Cause::OutOfMemory => cause.to_string(),
+            // Only the agent knows why Docker's container was killed.
+            Cause::Signalled(signal) if signal == "Killed" => {
+                "it was killed; `apps list INVENTORY APP` shows whether it ran out of memory".to_owned()
+            }
             _ => shortened(self.message.split_whitespace().collect::<Vec<_>>().join(" "), 300),
         };
         format!("a task failed on {host} at {}: {message}", self.timestamp)
@@ -343,8 +354,21 @@ mod tests {
         let mut rebooted = failure("TASK_FAILED", "11:59", "11:00");
         rebooted["message"] = "Abnormal executor termination".into();
         assert_eq!(after(rebooted), "running: ", "its host has lost power");
+        let mut killed = failure("TASK_FAILED", "11:59", "11:00");
+        killed["message"] = "Container exited on error: exited with status 137".into();
+        assert!(after(killed).ends_with("shows whether it ran out of memory"));
         let paused = json!({"tasks": [], "lastTaskFailure": failure("TASK_FAILED", "11:30", "11:00")});
         assert!(condition(paused).starts_with("failing"));
+    }
+
+    #[test]
+    fn a_deployment_with_too_many_new_tasks_needs_a_restart() {
+        let with_two_of = |version: &str| {
+            let task = json!({"id": "web.a", "state": "TASK_RUNNING", "version": format!("2030-01-01T{version}:00.000Z")});
+            condition(json!({"tasks": [task, task], "deployments": [{"id": "d"}]}))
+        };
+        assert!(with_two_of("11:00").ends_with("run `apps restart INVENTORY /web --force`"));
+        assert!(!with_two_of("10:00").contains("restart"), "it is being scaled down");
     }
 
     #[test]
@@ -438,7 +462,7 @@ mod tests {
         assert_eq!(condition(unique), "stuck: no agent satisfies the constraint: hostname UNIQUE");
         assert_eq!(
             condition(json!({"instances": 2, "cpus": 3})),
-            "stuck: no agent has enough free resources for a task (3 CPUs, 32 MiB)"
+            "stuck: no agent has enough free resources for a task (3 CPUs, 32 MiB); see `apps top`"
         );
         let volume = json!({"volumes": [{"persistent": {"size": 60}}]});
         assert_eq!(

@@ -70,7 +70,9 @@ pub(crate) fn placement_failure(app: &App, agents: &[&Agent], all: &[Agent]) -> 
     }
     let disk = if needed.disk > 0.0 { format!(", {} MiB of `disk`", needed.disk) } else { String::new() };
     let fits = free.any(|free| free.holds(needed) && needed.disk <= free.disk.max(0.0));
-    (!fits).then(|| format!("no agent{among} has enough free resources for a task ({needed}{disk})"))
+    (!fits).then(|| {
+        format!("no agent{among} has enough free resources for a task ({needed}{disk}); see `apps top`")
+    })
 }
 
 /// Describes a constraint that keeps a task of `app` from a volume that it needs. Marathon waits for that volume
