@@ -12,7 +12,8 @@ pub fn ignore_in_git(directory: &Utf8Path, pattern: &str) -> io::Result<()> {
     let path = directory.join(".gitignore");
     let bytes = if path.exists() { fs_err::read(&path)? } else { Vec::new() };
     let text = String::from_utf8_lossy(&bytes);
-    if text.lines().any(|line| line.strip_prefix('!').unwrap_or(line) == pattern) {
+    let forms = [pattern, pattern.trim_start_matches('/')];
+    if text.lines().any(|line| forms.contains(&line.strip_prefix('!').unwrap_or(line))) {
         return Ok(());
     }
     let separator = if text.is_empty() || text.ends_with('\n') { "" } else { "\n" };
@@ -46,6 +47,8 @@ mod tests {
             ignore_in_git(directory, "*.key").unwrap();
             assert_eq!(fs_err::read_to_string(&file).unwrap(), after);
         }
+        ignore_in_git(directory, "/*.key").unwrap();
+        assert_eq!(fs_err::read_to_string(&file).unwrap(), "!*.key\n", "the wider pattern covers it");
         assert_eq!(git_pattern("a [1]*.toml"), r"/a\ \[1]\*.toml");
     }
 }

@@ -143,9 +143,9 @@ fn relaunch(
     let outcomes =
         launch(session, Definitions::default(), vec![app.map_err(CommandError::Refused)?], options)?;
     if !options.dry_run && outcomes.iter().any(|outcome| !outcome.changes.is_empty()) {
-        session
-            .hosts
-            .report(Event::Note("change the app's file too, or its next launch undoes this".to_owned()));
+        session.hosts.report(Event::Note(
+            "if the app's file differs from this, change it too, or its next launch undoes this".to_owned(),
+        ));
     }
     Ok(outcomes)
 }

@@ -40,4 +40,4 @@ store_entry() {
 list_entries() { [ ! -d "$records" ] || find "$records" -name '[!.]*.json' "$@" -exec cat -- {} +; }
 
 # list_recent_entries LINE: adds LINE if a run holds the host's lock.
-list_recent_entries() { list_entries -mmin -70 && { [ ! -d "$records" ] || flock -n "${records%/*}/lock" true || echo "$1"; }; }
+list_recent_entries() { list_entries -mmin -70 && { [ ! -d "$records" ] || flock -sn "${records%/*}/lock" true || echo "$1"; }; }
