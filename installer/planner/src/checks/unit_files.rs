@@ -1,6 +1,7 @@
 //! Checks for files that the tool did not write, and that override a packaged unit.
 
 use super::{Input, Problem, Subject, at, competing};
+use crate::takeover::kills_children;
 use config::desired::{DesiredPackage, ManagedUnit};
 use facts::finding::Level;
 
@@ -43,6 +44,14 @@ fn problem(subject: &Subject<'_>, unit: &ManagedUnit, path: &str) -> Option<Prob
                      data directory to it."
                 }
             },
+        ));
+    }
+    let content = at(&subject.facts.files, path).and_then(|file| file.content.as_deref());
+    if is_new && unit.tasks.is_some() && subject.facts.is_running(name) && content.is_some_and(kills_children)
+    {
+        return Some(subject.exclude(
+            format!("{path} has a `KillMode` with which the restart of {name} would kill its tasks"),
+            "Delete that line, and run `systemctl daemon-reload`. Leave the agent running.",
         ));
     }
     // Drop-ins are the usual way to tune a service, so they are reported only when the tool takes it over.

@@ -61,6 +61,14 @@ impl Directives {
     }
 }
 
+/// Whether a drop-in makes systemd kill a unit's other processes together with its main one.
+pub(crate) fn kills_children(drop_in: &[u8]) -> bool {
+    Directives::parse(drop_in)
+        .values("KillMode")
+        .last()
+        .is_some_and(|mode| ["control-group", "mixed"].contains(&mode))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -78,6 +86,12 @@ mod tests {
                 );
             },
         );
+    }
+
+    #[test]
+    fn the_last_kill_mode_decides() {
+        let drop_ins = ["KillMode=mixed", "KillMode=mixed\nKillMode=process", "#KillMode=mixed", "Nice=1"];
+        assert_eq!(drop_ins.map(|text| kills_children(text.as_bytes())), [true, false, false, false]);
     }
 
     #[test]

@@ -15,6 +15,7 @@ pub(crate) use competing::{
     unapplied_variables,
 };
 pub use difference::{Difference, differences, keeps};
+pub(crate) use directives::kills_children;
 pub(crate) use lines::{Line, pool_lines, quoted};
 pub(crate) use planned::has_secrets;
 pub(crate) use protections::dropped_protections;

@@ -59,7 +59,7 @@ fn take_over(seed: u64) {
         let master = site.lab.address(101);
         site.try_run(&format!("calico-mesos-install init --import root@{master} {options} >inventory.toml"))
     };
-    let (mut agents, mut has_edit) = ("", shape[3] != "none");
+    let (mut agents, mut has_kill_mode, mut has_edit) = ("", true, shape[3] != "none");
     loop {
         let imported = import(&format!("{kind} {agents}"));
         if imported.stderr.contains("so empty it before `apply`") {
@@ -67,7 +67,9 @@ fn take_over(seed: u64) {
         }
         let fix = match (imported.status == 0).then(|| site.apply("")) {
             Some(run) if run.status == 4 => fixes(&run),
-            Some(_) => return,
+            // Only a planted fault may stop a run.
+            Some(run) if ["killing", "failing"].contains(&shape[2]) || run.status == 0 => return,
+            Some(run) => panic!("{run}"),
             None => imported.stderr,
         };
         println!("following: {fix}");
@@ -75,6 +77,8 @@ fn take_over(seed: u64) {
             kind = "--calico-only";
         } else if fix.contains("--replace-agents") && agents.is_empty() {
             agents = "--replace-agents";
+        } else if fix.contains("`KillMode`") && std::mem::take(&mut has_kill_mode) {
+            site.on_agents("bash /root/vary delete-kill-mode");
         } else {
             let undoes = fix.to_lowercase().contains("undo") && std::mem::take(&mut has_edit);
             assert!(undoes, "this fix is new, or has not helped");
