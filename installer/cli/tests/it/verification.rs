@@ -60,7 +60,7 @@ fn label(question: &Question) -> String {
                 "members/leader",
                 "inet firewalld 2>",
                 "iptables-save",
-                "list_entries -mmin",
+                "list_recent_entries locked",
                 "list_records",
                 "paused",
             ];
@@ -382,7 +382,7 @@ fn each_host_is_asked_about_its_roles_on_their_ports_and_everything_once() {
         "dns",
         "echo published",
         "echo served",
-        "list_entries -mmin",
+        "list_recent_entries locked",
         "list_records",
         "member list",
     ];
