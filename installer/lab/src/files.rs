@@ -3,7 +3,7 @@
 use std::os::unix::fs::DirBuilderExt as _;
 
 use camino::{Utf8Path, Utf8PathBuf};
-use local::program;
+use local::{UNFINISHED_PREFIX, program};
 
 use super::Error;
 use super::inventory::{Contents, host_table, inventory, relative};
@@ -104,8 +104,12 @@ impl Layout {
         // Further rules are the user's, or protect secrets that stay.
         let has_only_own_rules =
             fs_err::read(self.0.join(".gitignore")).is_ok_and(|it| it == PRIVATE.as_bytes());
+        let entries = fs_err::read_dir(&self.0).map_err(Error::io("listing the lab's files"))?;
+        let names = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
+        let unfinished: Vec<String> = names.filter(|name| name.starts_with(UNFINISHED_PREFIX)).collect();
+        let own = OWN.iter().copied().chain(unfinished.iter().map(String::as_str));
         // Delete the state file `lab.json` last, so that an interrupted removal can be completed.
-        for name in OWN.iter().chain(has_only_own_rules.then_some(&".gitignore")).chain(&["lab.json"]) {
+        for name in own.chain(has_only_own_rules.then_some(".gitignore")).chain(["lab.json"]) {
             let path = self.0.join(name);
             let removed = match path.symlink_metadata() {
                 Ok(found) if found.is_dir() => fs_err::remove_dir_all(&path),
@@ -285,6 +289,7 @@ mod tests {
         layout.write_known_hosts(&record).unwrap();
         fs_err::create_dir_all(dir.join("hosts/master-1/upper")).unwrap();
         record.save(&layout.record()).unwrap();
+        fs_err::write(dir.join(format!("{UNFINISHED_PREFIX}k1LLed")), "{").unwrap();
         fs_err::write(dir.join("notes"), "mine").unwrap();
         assert_eq!(layout.remove(&record).unwrap(), None);
         let left: Vec<String> =

@@ -30,4 +30,4 @@ pub use regular::open_regular;
 pub use replace::{exchange, replace};
 pub use scratch::scratch_file;
 pub use thread::{NoThread, spawn};
-pub use unfinished::Unfinished;
+pub use unfinished::{UNFINISHED_PREFIX, Unfinished};

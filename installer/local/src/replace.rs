@@ -8,21 +8,19 @@ use camino::{Utf8Path, Utf8PathBuf};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
 
+use crate::Unfinished;
+
 /// Atomically replaces or creates the file `path`, with the permissions `mode`. The directory must exist. Only the
 /// owner can read the data while it is being written, and it is synced to disk before this function returns.
 ///
 /// # Errors
 /// The file cannot be written; the old content is untouched.
 pub fn replace(path: &Utf8Path, bytes: &[u8], mode: u32) -> io::Result<()> {
-    let directory = path.parent().filter(|directory| !directory.as_str().is_empty()).unwrap_or(".".into());
-    // The temporary file is private until it gets its final permissions.
-    let mut file = tempfile::NamedTempFile::new_in(directory)?;
+    let unfinished = Unfinished::begin(path)?;
+    let mut file = unfinished.file();
     file.write_all(bytes)?;
-    file.as_file().set_permissions(Permissions::from_mode(mode))?;
-    file.as_file().sync_all()?;
-    file.persist(path)?;
-    // The rename is durable only once the directory is synced.
-    fs_err::File::open(directory)?.sync_all()
+    file.set_permissions(Permissions::from_mode(mode))?;
+    unfinished.finish()
 }
 
 /// Swaps the directories `new` and `old`: atomically where the file system supports it, otherwise by successive

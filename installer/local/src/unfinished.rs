@@ -1,16 +1,19 @@
-//! Atomic creation of large files.
+//! Atomic creation of files.
 
 use std::io::{self, Seek as _, Write};
 use std::os::fd::AsRawFd as _;
 
 use camino::{Utf8Path, Utf8PathBuf};
 use rustix::fs::{Advice, AtFlags, CWD, Mode, OFlags, fadvise, linkat};
-use tempfile::{NamedTempFile, TempPath};
+use tempfile::{Builder, TempPath};
 
 use crate::output::keep_out_of_git;
 
 /// How many bytes are written between two hints to the kernel.
 const WRITE_BEHIND: u64 = 16 << 20;
+
+/// How the name of a file begins until it is finished. A killed process can leave such a file.
+pub const UNFINISHED_PREFIX: &str = ".calico-mesos-install.";
 
 /// An output with mode 0600 that appears at its path only when it is finished.
 ///
@@ -32,6 +35,15 @@ impl Unfinished {
         if path.as_str().ends_with('/') || fs_err::symlink_metadata(path).is_ok_and(|it| !it.is_file()) {
             return Err(io::Error::other("the path is a directory, a link or a device"));
         }
+        let unfinished = Self::begin(path)?;
+        // A killed run leaves this file behind.
+        unfinished.temporary.as_deref().and_then(Utf8Path::from_path).map_or(Ok(()), keep_out_of_git)?;
+        keep_out_of_git(path)?;
+        Ok(unfinished)
+    }
+
+    /// Like [`Self::create`], but for a file that git may see, and whatever is at `path`.
+    pub(crate) fn begin(path: &Utf8Path) -> io::Result<Self> {
         let flags = OFlags::TMPFILE | OFlags::RDWR | OFlags::CLOEXEC;
         let (file, temporary) =
             match rustix::fs::open(directory(path).as_str(), flags, Mode::RUSR | Mode::WUSR) {
@@ -40,14 +52,11 @@ impl Unfinished {
                 Err(_) => {
                     // Keep only the error kind: the message would contain the temporary path, which means nothing to
                     // the operator.
-                    let named = NamedTempFile::new_in(directory(path)).map_err(|error| error.kind())?;
+                    let named = temporary().tempfile_in(directory(path)).map_err(|error| error.kind())?;
                     let (file, temporary) = named.into_parts();
-                    // A killed run leaves this file behind.
-                    Utf8Path::from_path(&temporary).map_or(Ok(()), keep_out_of_git)?;
                     (file, Some(temporary))
                 }
             };
-        keep_out_of_git(path)?;
         Ok(Self { file: fs_err::File::from_parts(file, path), temporary, path: path.to_owned() })
     }
 
@@ -70,10 +79,11 @@ impl Unfinished {
                 let open = format!("/proc/self/fd/{}", self.file.as_raw_fd());
                 let link =
                     |name: &std::path::Path| Ok(linkat(CWD, &open, CWD, name, AtFlags::SYMLINK_FOLLOW)?);
-                tempfile::Builder::new().make_in(directory, link)?.into_temp_path()
+                temporary().make_in(directory, link)?.into_temp_path()
             }
         };
         temporary.persist(&self.path)?;
+        // The rename is durable only once the directory is synced.
         fs_err::File::open(directory)?.sync_all()
     }
 }
@@ -93,6 +103,12 @@ impl Write for &Unfinished {
     fn flush(&mut self) -> io::Result<()> {
         Ok(())
     }
+}
+
+fn temporary() -> Builder<'static, 'static> {
+    let mut builder = Builder::new();
+    builder.prefix(UNFINISHED_PREFIX);
+    builder
 }
 
 fn directory(path: &Utf8Path) -> &Utf8Path {

@@ -387,7 +387,7 @@ fn a_killed_up_is_cleaned_up_or_finished() {
         let id = lab.id();
         lab.ok(&["down"]);
         assert_eq!(traces(&id), Vec::<String>::new());
-        assert!(!lab.dir().exists());
+        assert!(!lab.dir().exists(), "{:?}", lab.dir().read_dir().unwrap().collect::<Vec<_>>());
     }
     for moment in moments {
         start_and_kill(moment);
