@@ -28,6 +28,17 @@ pub fn git_pattern(path: &str) -> String {
     format!("/{}", String::from_iter(escaped).replace(['\n', '\r'], "?"))
 }
 
+/// Makes git ignore `path`, which need not exist yet. Outside a checkout, this writes nothing.
+pub(crate) fn keep_out_of_git(path: &Utf8Path) -> io::Result<()> {
+    let Some(name) = path.file_name() else { return Ok(()) };
+    let directory = path.parent().filter(|directory| !directory.as_str().is_empty()).unwrap_or(".".into());
+    // A link can lead into a checkout. In a worktree or a submodule, `.git` is a file.
+    match fs_err::canonicalize(directory)?.ancestors().any(|above| above.join(".git").exists()) {
+        true => ignore_in_git(directory, &git_pattern(name)),
+        false => Ok(()),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

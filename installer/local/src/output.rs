@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt as _;
 
 use camino::Utf8Path;
 
-use crate::gitignore::{git_pattern, ignore_in_git};
+use crate::gitignore::keep_out_of_git;
 use crate::replace::replace;
 
 /// Writes an output file chosen by the operator. A regular or new file is written atomically with mode 0600; a device
@@ -29,17 +29,6 @@ pub fn output_directory(path: &Utf8Path) -> io::Result<()> {
     fs_err::create_dir_all(path)?;
     keep_out_of_git(&path.canonicalize_utf8()?)?;
     fs_err::set_permissions(path, std::fs::Permissions::from_mode(0o700))
-}
-
-/// Makes git ignore `path`, which need not exist yet. Outside a checkout, this writes nothing.
-pub(crate) fn keep_out_of_git(path: &Utf8Path) -> io::Result<()> {
-    let Some(name) = path.file_name() else { return Ok(()) };
-    let directory = path.parent().filter(|directory| !directory.as_str().is_empty()).unwrap_or(".".into());
-    // A link can lead into a checkout. In a worktree or a submodule, `.git` is a file.
-    match fs_err::canonicalize(directory)?.ancestors().any(|above| above.join(".git").exists()) {
-        true => ignore_in_git(directory, &git_pattern(name)),
-        false => Ok(()),
-    }
 }
 
 #[cfg(test)]

@@ -75,7 +75,7 @@ pub fn append_private(path: &Utf8Path) -> Result<fs_err::File, Exposed> {
     let file = options.open(path)?;
     check_private(path, &file)?;
     if file.metadata()?.is_file() {
-        crate::output::keep_out_of_git(&path.canonicalize_utf8()?)?;
+        crate::gitignore::keep_out_of_git(&path.canonicalize_utf8()?)?;
     }
     Ok(file)
 }

@@ -8,7 +8,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 use rustix::fs::{CWD, RenameFlags, renameat_with};
 use rustix::io::Errno;
 
-use crate::Unfinished;
+use crate::unfinished::Unfinished;
 
 /// Atomically replaces or creates the file `path`, with the permissions `mode`. The directory must exist. Only the
 /// owner can read the data while it is being written, and it is synced to disk before this function returns.

@@ -7,7 +7,7 @@ use camino::{Utf8Path, Utf8PathBuf};
 use rustix::fs::{Advice, AtFlags, CWD, Mode, OFlags, fadvise, linkat};
 use tempfile::{Builder, TempPath};
 
-use crate::output::keep_out_of_git;
+use crate::gitignore::keep_out_of_git;
 
 /// How many bytes are written between two hints to the kernel.
 const WRITE_BEHIND: u64 = 16 << 20;
