@@ -75,6 +75,10 @@ pub struct Receipt {
     /// record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub members: Option<Digest>,
+    /// The names of the cluster's first [`MOST_ORDERED`] hosts in their installed order, separated by spaces. The script
+    /// that gathers a host's state would take the entries of a list for units.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub order: Interned<String>,
     pub roles: Vec<RoleName>,
     /// The required packages, each with its installed NEVRA.
     pub packages: Interned<BTreeMap<PackageName, Nevra>>,
@@ -159,6 +163,7 @@ impl Receipt {
             host,
             machine: None,
             members: None,
+            order: Interned::default(),
             roles: Vec::new(),
             packages: Interned::default(),
             files: BTreeMap::new(),
@@ -281,6 +286,7 @@ impl Receipt {
         let lengths = [blocks.len(), keys.len(), packages.len(), files.len(), replaced_files.len()];
         let is_short = units.len() <= MOST_UNITS
             && self.set_aside.len() <= MOST
+            && self.order.len() <= MOST_ORDERED * 254
             && system.len() <= MOST_SETTINGS
             && lengths.iter().all(|length| *length <= MOST);
         is_short && is_unique(units) && is_unique(blocks) && self.origin.is_regular()
@@ -289,6 +295,10 @@ impl Receipt {
 
 /// The maximum number of entries in a list in a receipt. For comparison, a host with every role has fifty files.
 pub const MOST: usize = 2000;
+
+/// The maximum number of hosts whose order a receipt records. Without a limit, the receipts of a cluster would grow
+/// quadratically.
+pub const MOST_ORDERED: usize = 1000;
 
 /// The maximum number of system settings in a receipt. The limit bounds the work of comparing each setting with every
 /// firewall port.

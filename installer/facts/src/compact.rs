@@ -14,6 +14,7 @@ struct Pools {
     packages: Pool<BTreeMap<PackageName, InstalledPackage>>,
     recorded_packages: Pool<BTreeMap<PackageName, Nevra>>,
     readers: Pool<BTreeMap<HostPath, Vec<UnitName>>>,
+    orders: Pool<String>,
 }
 
 static POOLS: LazyLock<Pools> = LazyLock::new(Pools::default);
@@ -30,6 +31,7 @@ pub(super) fn compact(query: &FactsQuery, facts: &mut Facts) {
     receipt.found_files = receipt.found_files.iter().map(|path| shared(query, path)).collect();
     POOLS.recorded_packages.intern(&mut receipt.packages);
     POOLS.readers.intern(&mut receipt.readers);
+    POOLS.orders.intern(&mut receipt.order);
 }
 
 /// Rebuilding the map with `collect` also packs its B-tree nodes, which single insertions leave half empty.

@@ -7,6 +7,7 @@
 pub mod archive;
 pub mod backup;
 pub mod baseline;
+mod by_path;
 pub mod checks;
 pub mod ensemble;
 pub mod explain;
@@ -16,9 +17,11 @@ pub mod left_hosts;
 #[cfg(feature = "test-support")]
 pub mod memory;
 pub mod omitted;
+pub mod order;
 pub mod overview;
 pub mod plan;
 pub mod promise;
+mod protections;
 pub mod restore;
 pub mod rollout;
 pub mod takeover;

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::checks::{Input, Subject, at};
+use crate::by_path::at;
+use crate::checks::{Input, Subject};
 use crate::plan::{HostPlan, Interruption};
 use crate::takeover::{Line, added_settings, differences, former_marathon_user, pool_lines, quoted};
 use config::resolve::Cluster;

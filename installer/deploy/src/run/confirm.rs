@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use model::diagnostic::Explanation;
-use model::{Digest, RoleName};
+use model::{Digest, Interned, RoleName};
 
 use super::host_run::{UNKNOWN_REMEDY, explain, outcome_of};
 use super::{ConnectedHost, HostRun, Mission, Run, RunError, Target};
@@ -32,6 +32,7 @@ struct Confirm<'x> {
     mission: &'x dyn Mission,
     cluster: &'x Cluster,
     members: Digest,
+    order: Interned<String>,
     run: &'x str,
     events: Events,
     is_last_round: bool,
@@ -58,7 +59,8 @@ impl Run<'_> {
         let (cluster, run) = (self.options.cluster, self.options.name);
         let (members, events) = (digest_of_members(cluster), self.options.events.clone());
         let is_last_round = self.round.waiting().is_empty() && self.leaving_roles.is_empty();
-        let confirm = Confirm { mission, cluster, members, run, events, is_last_round, started };
+        let order = planner::order::recorded(cluster);
+        let confirm = Confirm { mission, cluster, members, order, run, events, is_last_round, started };
         self.on_all(|host| confirm.host(host)).map(drop)
     }
 }
@@ -81,11 +83,16 @@ impl Confirm<'_> {
         }
         let is_affected = host.is_affected(&self.started);
         let inert = host.inert_files(&self.started).filter(|_| is_affected && self.is_last_round);
+        let intent = inert.as_ref().and_then(|_| host.intent(self.mission, self.cluster, self.run));
         let Ok(connected) = &mut host.connection else { return };
         let left = match inert {
-            Some(paths) => connected
-                .gather_files(&paths, &target.desired)
-                .and_then(|()| self.left(&target, connected, false)),
+            Some(paths) => {
+                // With the receipt from before the run, the new files would seem to be the site's own.
+                connected.facts.receipt = intent;
+                connected
+                    .gather_files(&paths, &target.desired)
+                    .and_then(|()| self.left(&target, connected, false))
+            }
             None => self.left(&target, connected, is_affected),
         };
         let confirmed = left.and_then(|left| match left {
@@ -146,12 +153,13 @@ impl Confirm<'_> {
         let Some(receipt) = self.mission.receipt(&self.cluster.name, target, facts) else { return Ok(()) };
         let origin = self.mission.origin(&target.desired.host).unwrap_or(&self.cluster.origin);
         let before = facts.receipt.as_ref();
-        // Compare the receipts before updating the origin and the history of secrets, which alone do not warrant a run
-        // record for `rollback`.
+        // Compare the receipts before updating the origin, the order and the history of secrets, which alone do not
+        // warrant a run record for `rollback`.
         let earlier = before.map_or(origin, |before| &before.origin).clone();
-        let mut receipt = Receipt { members: Some(self.members), origin: earlier, ..receipt };
+        let order = before.map(|before| before.order.clone()).unwrap_or_default();
+        let mut receipt = Receipt { members: Some(self.members), origin: earlier, order, ..receipt };
         let is_new = before != Some(&receipt);
-        receipt.origin = origin.clone();
+        (receipt.origin, receipt.order) = (origin.clone(), self.order.clone());
         record_secrets(&mut receipt, self.cluster, &target.desired);
         // If the run changed the host, the receipt on the host is still the one that was stored before the changes, and
         // is marked as unconfirmed. Replace that receipt, even if its contents are otherwise the same.

@@ -12,7 +12,7 @@ use crate::event::{Event, Events, Phase};
 use crate::host::{Host, HostError};
 use crate::pool::in_pool;
 use config::desired::DesiredHost;
-use config::resolve::{Cluster, ClusterHost, FormerRoles};
+use config::resolve::{ClusterHost, FormerRoles};
 use facts::history::{RunRecord, Units};
 use facts::{Facts, FactsQuery};
 use planner::{ensemble, installed};
@@ -172,11 +172,10 @@ impl Run<'_> {
     /// different host order or certificate revocation list than the inventory produces now. The run then uses the
     /// installed order or list, so that reordering the inventory does not change the hosts.
     pub(super) fn use_installed_cluster(&mut self) -> Result<(), RunError> {
-        let RunOptions { cluster, render, .. } = self.options;
+        let cluster = self.options.cluster;
         let answered: Vec<_> =
-            self.hosts.iter().filter_map(|host| Some((&host.inventory, host.facts()?))).collect();
-        let render = |cluster: &Cluster| render(cluster, &cluster.ensembles).ok();
-        let Some(installed) = installed::cluster(cluster, &answered, &render) else {
+            self.hosts.iter().filter_map(|host| Some((&*host.inventory, host.facts()?))).collect();
+        let Some(installed) = installed::cluster(cluster, &answered) else {
             return self.advance_round();
         };
         let cluster = self.options.installed.get_or_init(|| installed);

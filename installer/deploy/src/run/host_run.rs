@@ -358,7 +358,7 @@ impl<'a> HostRun<'a> {
     /// Builds the executor's task for the host's plan. `None` if the host has no plan.
     pub(super) fn task(&mut self, mission: &dyn Mission, options: &RunOptions<'a>) -> Option<HostTask<'_>> {
         let intent =
-            self.intent(mission, &options.cluster.name, options.name).filter(|_| mission.switches().installs);
+            self.intent(mission, options.cluster, options.name).filter(|_| mission.switches().installs);
         // The masters reboot after the agents, and no task can start without them. Other runs restart them first.
         let reboots = self.steps()?.steps.iter().any(|step| matches!(step.action, Action::Reboot(_)));
         let last_wait = if reboots { self.take_outage_wait(options) } else { None };
@@ -374,7 +374,8 @@ impl<'a> HostRun<'a> {
 
     /// Builds the receipt to store on the host while its plan is executed. It combines the host's old receipt with
     /// everything that the plan installs, and is marked as unconfirmed.
-    fn intent(&self, mission: &dyn Mission, cluster: &str, run: &str) -> Option<Receipt> {
+    pub(super) fn intent(&self, mission: &dyn Mission, cluster: &Cluster, run: &str) -> Option<Receipt> {
+        let (order, cluster) = (planner::order::recorded(cluster), &cluster.name);
         let facts = self.facts()?;
         let receipt = self.target.as_ref().and_then(|target| mission.receipt(cluster, target, facts));
         let intent = match (&facts.receipt, receipt) {
@@ -384,7 +385,7 @@ impl<'a> HostRun<'a> {
             (None, None) => Receipt::new(cluster, self.resolved.name.clone()),
         };
         let run = run.parse().ok().filter(|_| mission.switches().can_be_taken_back);
-        Some(Receipt { unconfirmed: true, begun_by: intent.begun_by.or(run), ..intent })
+        Some(Receipt { unconfirmed: true, order, begun_by: intent.begun_by.or(run), ..intent })
     }
 
     /// Runs the queries in `self.questions` on the host, after sleeping there for `pause`, and stores the responses in

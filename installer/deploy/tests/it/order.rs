@@ -659,6 +659,22 @@ fn health_is_read_again_unless_no_service_can_have_noticed_the_change() {
 }
 
 #[test]
+fn a_file_that_no_service_reads_is_not_taken_for_the_sites_own() {
+    let (bench, packages) = Bench::settled();
+    let mut desired = three(&[]);
+    let mut file =
+        crate::bench::desired("a", &[(0, 0)].into(), &[false; 3]).files.into_values().next().unwrap();
+    std::sync::Arc::make_mut(&mut file).roles = vec!["notes".parse().unwrap()];
+    let [new, replaced]: [model::HostPath; 2] =
+        ["/etc/new", "/etc/replaced"].map(|path| path.parse().unwrap());
+    desired[0].files.extend([(new, file.clone()), (replaced.clone(), file)]);
+    bench.hosts.host("a").files.insert(replaced.clone(), crate::bench::file("the site's"));
+    assert!(bench.apply(&desired, &packages).all_well());
+    let receipt = bench.hosts.host("a").receipt.clone().unwrap();
+    assert_eq!((receipt.found_files, receipt.replaced_files), ([].into(), [replaced].into()));
+}
+
+#[test]
 fn new_units_are_not_asked_whether_they_have_rejoined() {
     let mut hosts = three(&[]);
     hosts.iter_mut().for_each(|host| host.units[0].rejoined = Some("script".into()));

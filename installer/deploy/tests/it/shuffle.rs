@@ -60,13 +60,15 @@ fn rendered(cluster: &Cluster, round: &Ensembles) -> Vec<Arc<DesiredHost>> {
     render::render_round(cluster, round, &TEMPLATES).unwrap().into_iter().map(Arc::new).collect()
 }
 
-/// Hosts as any release installs them from this cluster, and bare ones for the `others`.
+/// Hosts as a run installs them from this cluster, and bare ones for the `others`.
 fn install(cluster: &Cluster, others: &[&str]) -> (MemoryHosts, Vec<Arc<DesiredHost>>) {
     let desired = rendered(cluster, &cluster.ensembles);
     let names = desired.iter().map(|host| host.host.clone());
     let hosts = MemoryHosts::new(names.chain(others.iter().map(|name| name.parse().unwrap())));
     for host in &desired {
-        hosts.host(host.host.as_str()).host = MemoryHost::settled(host, "t", host.address);
+        let mut settled = MemoryHost::settled(host, "t", host.address);
+        settled.receipt.as_mut().unwrap().order = planner::order::recorded(cluster);
+        hosts.host(host.host.as_str()).host = settled;
     }
     (hosts, desired)
 }
@@ -139,6 +141,27 @@ fn a_shuffle_changes_nothing() {
 }
 
 #[test]
+fn receipts_without_an_order_get_that_of_the_hosts_file() {
+    for layout in [together(), apart()] {
+        let first = shuffled(layout, 104_729_303);
+        let (hosts, installed) = install(&cluster(&first, "hosts"), &[]);
+        for (name, _) in &first {
+            hosts.host(name).receipt.as_mut().unwrap().order = Default::default();
+        }
+        let reversed = cluster(&first.into_iter().rev().collect(), "hosts");
+        assert_eq!(differences(&in_run(&reversed, &hosts, |_| true), &installed), [""; 0]);
+    }
+}
+
+#[test]
+fn a_host_that_gains_a_role_takes_no_singleton_task() {
+    let with = |roles| cluster(&[("a7", roles)].into_iter().chain(together()).collect(), "dns");
+    let (hosts, installed) = install(&with(""), &[]);
+    let left = differences(&in_run(&with("'agent'"), &hosts, |_| true), &installed);
+    assert!(left.iter().all(|it| !it.starts_with("a4") || it.ends_with("/firewall-addresses")), "{left:?}");
+}
+
+#[test]
 fn an_inventory_that_fits_its_hosts_is_left_alone() {
     let cluster = cluster(&shuffled(together(), 421), "hosts");
     let (hosts, installed) = install(&cluster, &[]);
@@ -148,8 +171,8 @@ fn an_inventory_that_fits_its_hosts_is_left_alone() {
 
 #[test]
 fn a_run_on_some_hosts_keeps_the_order_and_the_duties() {
-    let (hosts, installed) = install(&cluster(&together(), "hosts"), &[]);
-    let reversed = cluster(&together().into_iter().rev().collect(), "hosts");
+    let (hosts, installed) = install(&cluster(&together(), "dns"), &[]);
+    let reversed = cluster(&together().into_iter().rev().collect(), "dns");
     let selections: [fn(&str) -> bool; 3] = [|name| name == "a6", |name| name == "m1", |name| name != "a4"];
     for is_selected in selections {
         let mut left = differences(&in_run(&reversed, &hosts, is_selected), &installed);

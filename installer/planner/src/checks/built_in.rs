@@ -88,7 +88,7 @@ pub(super) const BUILT_IN: &[BuiltIn] = &[
     BuiltIn {
         name: "update",
         about: "the host was not installed by a newer version of the tool; after an upgrade of the tool, the \
-             plan does not unexpectedly remove a key or password file from the host",
+             plan removes no protection that the inventory leaves to its default",
         looks_at: "the tool version recorded on the host, and the files that the plan removes",
         why: "an older version of the tool would undo the changes of a newer one, and a default that changed \
              between versions must not silently disable a security feature",

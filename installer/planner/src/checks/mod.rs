@@ -65,14 +65,15 @@ pub(crate) use registry::refuse_new_registry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use self::built_in::{BUILT_IN, Judge, PARTS, Part};
+use crate::by_path::at;
 use crate::plan::{HostPlan, PlanError};
 use config::desired::DesiredHost;
 use config::resolve::{Cluster, ClusterHost};
 use config::roles::Catalogue;
 use facts::finding::{Finding, Level};
 use facts::{Answer, Facts, Question};
+use model::HostName;
 use model::diagnostic::{beginning, quantity};
-use model::{HostName, HostPath};
 use repository::PackageSet;
 
 /// The name of the check that compares a host with its state before its first run.
@@ -318,11 +319,6 @@ impl Input<'_> {
     fn asked(&self) -> impl Iterator<Item = (&Subject<'_>, &[(Question, Answer)])> {
         self.hosts.iter().filter_map(|subject| Some((subject, subject.answers?)))
     }
-}
-
-/// Looks up `path` in a map keyed by [`HostPath`]. Returns `None` if `path` is not a valid path or is not in the map.
-pub(crate) fn at<'m, V>(map: &'m BTreeMap<HostPath, V>, path: &str) -> Option<&'m V> {
-    map.get(&path.parse::<HostPath>().ok()?)
 }
 
 impl Subject<'_> {

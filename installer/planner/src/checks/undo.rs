@@ -7,40 +7,12 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use super::{Input, Problem, Subject, at};
+use crate::protections::{PROTECTIONS, Protection, Switch};
 use config::desired::BlockText;
 use config::receipt::Receipt;
 use facts::finding::Level;
+use model::HostName;
 use model::diagnostic::few;
-use model::{HostName, UnitName};
-
-/// A protection that services keep access rules for, and that only `apply` switches.
-struct Protection {
-    name: &'static str,
-    /// Units, each with a file that it has exactly while the protection is on.
-    files: [(&'static str, &'static str); 2],
-    harm: &'static str,
-    help: &'static str,
-}
-
-const PROTECTIONS: [Protection; 2] = [
-    Protection {
-        name: "TLS",
-        files: [("etcd.service", "/etc/etcd/tls/ca.pem"), ("calico.service", "/etc/calico/tls/ca.pem")],
-        harm: "etcd's users would stay as they are, and it identifies hosts by their certificates",
-        help: "Set `mode` in `[tls]` as it was in that run, and run `apply`. Before `mode = \"off\"`, run `apply` once \
-               with `host_rights = false`: docs/tls.md#enabling-tls-for-a-running-cluster",
-    },
-    Protection {
-        name: "credentials",
-        files: [
-            ("mesos-master.service", "/etc/mesos-master/credentials"),
-            ("mesos-slave.service", "/etc/mesos-slave/credential"),
-        ],
-        harm: "masters could lose access to their znodes, or shut down agents",
-        help: "Set `secrets` in `[access]` as it was in that run (`false` disables credentials), and run `apply`. Its \
-               `credentials` check lists any step that must come first.",
-    },
-];
 
 /// The setting that makes the masters accept Marathon's role and user, as `role=ROLE user=USER`.
 const REGISTRATION: &str = "marathon-registration";
@@ -52,7 +24,7 @@ pub(super) fn irreversible(input: &Input<'_>) -> Vec<Problem> {
     let mut problems = Vec::new();
     for subject in &input.hosts {
         let Some(receipt) = &subject.facts.receipt else { continue };
-        problems.extend(PROTECTIONS.iter().filter_map(|protection| protection.switched(subject, receipt)));
+        problems.extend(PROTECTIONS.iter().filter_map(|protection| switched(protection, subject, receipt)));
         problems.extend(kept_registration(subject, receipt));
     }
     problems
@@ -100,24 +72,20 @@ fn unnamed_hosts<'a>(input: &Input<'a>, subject: &Subject<'_>) -> Option<BTreeSe
     Some(hosts.map(|host| &host.name).collect())
 }
 
-impl Protection {
-    fn switched(&self, subject: &Subject<'_>, receipt: &Receipt) -> Option<Problem> {
-        let verb = self.files.iter().find_map(|(unit, path)| {
-            // A unit that the rollback adds or removes switches nothing.
-            let is_it = |name: &UnitName| name.as_str() == *unit;
-            let stays =
-                receipt.units.iter().any(is_it) && subject.desired.units.iter().any(|it| is_it(&it.name));
-            // The receipt of a failed run also lists files that it has not written.
-            let (is_listed, exists) =
-                (at(&receipt.files, path).is_some(), at(&subject.facts.files, path).is_some());
-            match at(&subject.desired.files, path) {
-                Some(_) => (stays && !is_listed).then_some("enable"),
-                None => (stays && is_listed && exists).then_some("disable"),
-            }
-        })?;
-        let seen = format!("the rollback would {verb} {}: {}", self.name, self.harm);
-        Some(subject.problem(Level::Failed, seen, self.help))
-    }
+fn switched(protection: &Protection, subject: &Subject<'_>, receipt: &Receipt) -> Option<Problem> {
+    let stored = protection.stored.as_ref()?;
+    // A service that the rollback adds or removes switches nothing.
+    let stays = |service: &str| {
+        let mut units = subject.desired.units.iter().filter(|unit| receipt.units.contains(&unit.name));
+        stored.services.contains(&service) && units.any(|unit| unit.role.as_str() == service)
+    };
+    let mut signs = protection.signs.iter().filter(|sign| sign.service.is_some_and(stays));
+    let verb = match signs.find_map(|sign| sign.switch(subject.desired, subject.facts))? {
+        Switch::On => "enable",
+        Switch::Off => "disable",
+    };
+    let seen = format!("the rollback would {verb} {}: {}", stored.name, stored.harm);
+    Some(subject.problem(Level::Failed, seen, stored.help))
 }
 
 /// Reports an option that the masters have and the record does not state, so that nothing would make them drop it.

@@ -1,14 +1,13 @@
 //! Checks a host that was last changed by a different version of the tool.
 
 use super::{Input, Problem, Subject};
-use config::receipt::Receipt;
+use crate::protections::{PROTECTIONS, Protection, Switch};
 use config::resolve::Cluster;
-use config::roles::Role;
 use facts::finding::Level;
-use model::diagnostic::{few, list};
+use model::diagnostic::few;
 
 pub(super) fn update(input: &Input<'_>) -> Vec<Problem> {
-    let Cluster { origin, copies, roles, .. } = input.cluster;
+    let Cluster { origin, copies, .. } = input.cluster;
     let mut problems = later_tool(input);
     problems.iter_mut().for_each(|problem| {
         problem.remedy += " To revert the host to this version, pass `--skip-check update`."
@@ -32,8 +31,7 @@ pub(super) fn update(input: &Input<'_>) -> Vec<Problem> {
             receipt.origin.version, origin.version
         );
         problems.push(subject.warn(seen, remedy));
-        let roles = subject.host.roles.iter().filter_map(|name| roles.get(name.as_str()));
-        problems.extend(roles.filter_map(|role| lost_protection(input.cluster, subject, receipt, role)));
+        problems.extend(PROTECTIONS.iter().filter_map(|protection| lost(protection, input.cluster, subject)));
     }
     problems
 }
@@ -54,32 +52,16 @@ pub(super) fn later_tool(input: &Input<'_>) -> Vec<Problem> {
     input.hosts.iter().filter_map(problem).collect()
 }
 
-/// Reports a role that would lose a key or password file although the inventory does not request that. This can happen
-/// if a variable's default changed between versions of the tool.
-fn lost_protection(
-    cluster: &Cluster,
-    subject: &Subject<'_>,
-    receipt: &Receipt,
-    role: &Role,
-) -> Option<Problem> {
-    let mut secrets =
-        role.files.iter().filter(|file| file.secret).filter_map(|file| Some((file, file.path.fixed()?)));
-    let (file, path) = secrets
-        .find(|(_, path)| receipt.files.contains_key(*path) && !subject.desired.files.contains_key(*path))?;
-    let switches =
-        role.vars.keys().filter(|name| file.enabled_by.as_ref().is_none_or(|by| by.value == **name));
-    let off = switches.filter(|name| subject.host.vars.get(*name).is_some_and(|value| *value == false));
-    let (chosen, defaults): (Vec<_>, Vec<_>) =
-        off.partition(|name| subject.host.written(cluster, name).is_some());
-    if defaults.is_empty() && !chosen.is_empty() {
-        return None;
-    }
-    let remedy = match defaults.is_empty() {
-        true => "Compare the plan with `calico-mesos-install docs changelog`.".to_owned(),
-        false => format!("Set {} in `[vars]`: true keeps the feature, false disables it.", list(defaults)),
-    };
-    Some(subject.exclude(
-        format!("this version would remove {path}, which disables a security feature of `{}`", role.name),
-        format!("{remedy} To accept the change, pass `--skip-check update`."),
-    ))
+/// Reports a protection that an earlier version turned on by default, and this one does not.
+fn lost(protection: &Protection, cluster: &Cluster, subject: &Subject<'_>) -> Option<Problem> {
+    let mut signs =
+        protection.signs.iter().filter(|sign| sign.service.is_none_or(|role| subject.host.has(role)));
+    let sign = signs.find(|sign| sign.switch(subject.desired, subject.facts) == Some(Switch::Off))?;
+    let Protection { table, key, off, risk, .. } = protection;
+    (!protection.is_default && protection.is_omitted(cluster, subject.host)).then(|| {
+        subject.exclude(
+            format!("this version would remove {}, so that {risk}", sign.path),
+            format!("Set `{key}` in `[{table}]`: true keeps the protection, and {off} removes it."),
+        )
+    })
 }

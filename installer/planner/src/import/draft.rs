@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::ensembles::Ensembles;
 use super::options::Options;
 use super::site::SiteHost;
-use crate::omitted::Protection;
+use crate::protections::Protection;
 use crate::takeover::{Line, quoted};
 use config::resolve::Cluster;
 use config::roles::{Catalogue, Scope};

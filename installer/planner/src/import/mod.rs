@@ -20,7 +20,7 @@ use std::sync::Arc;
 
 use self::draft::{Draft, Host};
 use self::ensembles::{Ensembles, serves_calico};
-use crate::omitted::{PROTECTIONS, Protection, TASK_USER};
+use crate::protections::{PROTECTIONS, Protection, TASK_USER};
 use crate::takeover::{Line, pool_lines};
 use config::desired::DesiredHost;
 use config::inventory::{Parsed, PathBase};
@@ -137,7 +137,8 @@ fn keep_off(draft: &mut Draft<'_>) {
     };
     // The import gives masters their roles one by one, without `state-copy`.
     let is_kept_off = |protection: &&Protection| {
-        ![TASK_USER, "state_copy"].contains(&protection.key)
+        protection.is_default
+            && ![TASK_USER, "state_copy"].contains(&protection.key)
             && protection.signs.iter().any(|sign| sign.service.is_none_or(is_in_use))
     };
     draft.kept_off = PROTECTIONS.iter().filter(is_kept_off).collect();

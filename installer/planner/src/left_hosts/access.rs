@@ -5,7 +5,8 @@ use std::net::IpAddr;
 
 use super::reports::{self, USERS};
 use super::{AGENT, ETCD, LeftHost, MASTER, NODE};
-use crate::checks::{Input, Subject, at};
+use crate::by_path::at;
+use crate::checks::{Input, Subject};
 use crate::plan::{Action, Step};
 use config::desired::firewall::{ADDRESSES_FILE, Addresses, RULES_FILE, client_networks};
 use config::resolve::{Cluster, ClusterHost, FilteredPort};

@@ -141,7 +141,7 @@ fn what_issues_no_certificate_needs_no_key_of_the_authority() {
     operator.as_of_earlier_release();
     let run = operator.cluster("t", BOTH).after(&installed);
     let desired = Arc::new(run.desired[0].clone());
-    let signed = installed::cluster(&run.cluster, &[(&desired, &run.facts["m1"])], &|_| None).unwrap();
+    let signed = installed::cluster(&run.cluster, &[(&desired, &run.facts["m1"])]).unwrap();
     assert!(Bench::of(signed).desired == installed.desired);
 
     let mut bare = operator.cluster("t", BOTH);

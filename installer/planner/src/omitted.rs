@@ -4,19 +4,14 @@
 //! inventory omits may not give it a protection that it does not have. Only files on the hosts decide, so the rule also
 //! holds for a stopped service.
 
-mod protections;
-
-pub(crate) use protections::{PROTECTIONS, Protection, TASK_USER};
-
-use self::protections::{Sign, TASK_USER_FILE};
-use crate::checks::at;
+use crate::by_path::at;
+use crate::protections::{PROTECTIONS, Protection, Sign, Switch, TASK_USER, TASK_USER_FILE};
 use crate::takeover::quoted;
 use config::desired::{DesiredHost, ManagedUnit};
 use config::resolve::{Cluster, ClusterHost};
 use config::roles::{Scope, service_of};
 use facts::Facts;
 use facts::running::Program;
-use model::VarName;
 use model::diagnostic::{Explanation, few};
 
 const PAGE: &str = "docs/security.md#turning-protections-on";
@@ -53,7 +48,10 @@ pub fn check(cluster: &Cluster, hosts: &[Found<'_>]) -> Result<(), Box<Omissions
         message += &format!("\n  `{key}` in `[{}]`, on {names}", protection.table);
         let value = first.value_without(protection);
         // The line would take the protection from the hosts that have it.
-        if hosts.iter().any(|host| protection.signs.iter().any(|sign| host.shows(sign))) {
+        if hosts
+            .iter()
+            .any(|host| protection.signs.iter().any(|sign| sign.is_shown(host.desired, host.facts)))
+        {
             partial.push(match cluster.roles.variable(protection.variable()).map(|variable| variable.scope) {
                 Some(Scope::Host) => format!("Other hosts use `{key}`, so put `{key} = {value}` into the `vars` of {names}."),
                 _ => format!("Other hosts use `{key}`: write its default into the inventory to extend it to {names}."),
@@ -79,38 +77,11 @@ pub fn check(cluster: &Cluster, hosts: &[Found<'_>]) -> Result<(), Box<Omissions
     }
 }
 
-impl Protection {
-    /// The inventory's line with this value, and with the risk as a comment.
-    pub(crate) fn line(&self, value: &str) -> String {
-        format!("{} = {value}  # {}", self.key, self.risk)
-    }
-
-    fn variable(&self) -> &'static str {
-        self.key.split_once('.').map_or(self.key, |(variable, _)| variable)
-    }
-}
-
 impl Found<'_> {
     fn would_get(&self, cluster: &Cluster, protection: &Protection) -> bool {
-        let is_missing = |sign: &Sign| {
-            self.is_inherited(cluster, sign.service)
-                && self.wants(cluster, protection, sign)
-                && !self.shows(sign)
-        };
-        protection.signs.iter().any(is_missing) && self.omits(cluster, protection)
-    }
-
-    fn omits(&self, cluster: &Cluster, protection: &Protection) -> bool {
-        let Protection { table, key, role, .. } = protection;
-        if *table != "vars" {
-            return cluster.omitted.contains(format!("{table}.{key}").as_str());
-        }
-        let is_written = |variable: VarName| match key.split_once('.') {
-            Some((_, entry)) => self.host.place_of(cluster, &variable, entry).is_some(),
-            None => self.host.written(cluster, &variable).is_some(),
-        };
-        let is_listed = self.host.listed_roles.iter().any(|listed| Some(listed.as_str()) == *role);
-        !is_listed && !protection.variable().parse().is_ok_and(is_written)
+        let is_new =
+            |sign: &Sign| self.is_inherited(cluster, sign.service) && self.gains(cluster, protection, sign);
+        protection.signs.iter().any(is_new) && protection.is_omitted(cluster, self.host)
     }
 
     /// Whether the service is in use, and this version of the tool has yet to change it.
@@ -138,7 +109,7 @@ impl Found<'_> {
     }
 
     /// Whether `apply` gives the host the file.
-    fn wants(&self, cluster: &Cluster, protection: &Protection, sign: &Sign) -> bool {
+    fn gains(&self, cluster: &Cluster, protection: &Protection, sign: &Sign) -> bool {
         // Only `plan` and `apply` generate secrets and certificates, so other commands may render no such file.
         let is_generated = match (protection.key, sign.service) {
             ("mode", Some("calico-node")) if cluster.is_external("etcd") => return false,
@@ -147,19 +118,8 @@ impl Found<'_> {
             ("mode" | "secrets", Some(service)) => self.host.has(service),
             _ => false,
         };
-        is_generated
-            || at(&self.desired.files, sign.path).is_some_and(|file| file.content.contains(sign.text))
-    }
-
-    fn shows(&self, sign: &Sign) -> bool {
-        let recorded = self.facts.receipt.as_ref().and_then(|receipt| at(&receipt.files, sign.path));
-        let now = at(&self.facts.files, sign.path);
-        if sign.text.is_empty() {
-            return recorded.is_some() || now.is_some();
-        }
-        let desired = at(&self.desired.files, sign.path).filter(|file| file.content.contains(sign.text));
-        desired.is_some_and(|file| now.and_then(|now| now.digest) == Some(file.digest()))
-            || self.content(sign.path).is_some_and(|content| content.contains(sign.text))
+        is_generated && !sign.is_shown(self.desired, self.facts)
+            || sign.switch(self.desired, self.facts) == Some(Switch::On)
     }
 
     /// The content of a file that differs from the desired one.
