@@ -11,10 +11,9 @@ ask_docker() {
 # docker_state: prints these rows. Call it with `once`.
 #   daemon VERSION | image TAGS DIGESTS | container NAMES ENDPOINTS ID | process NAME PID, of the container calico-node only
 docker_state() {
-    # curl's timeout applies to each request, so a daemon that hangs would outlast the script's, which then blames its own service.
-    HTTP_TIMEOUT=6 ask_docker /_ping >/dev/null || [ $? = 4 ] || return 75
     {
-        ask_docker '/images/json?digests=1' /containers/json /containers/calico-node/json || exit
+        # A daemon that hangs must not outlast the script's timeout, which would blame the script's own service.
+        HTTP_TOTAL=8 ask_docker '/images/json?digests=1' /containers/json /containers/calico-node/json || exit
         # Take the version from a header, since /version makes the daemon start two programs.
         [[ $http_head =~ Server:\ Docker/([[:alnum:].+~_-]+) ]] && printf '{"Version":"%s"}' "${BASH_REMATCH[1]}"
     } | json_rows 'daemon . /Version' 'image /* /RepoTags/* /RepoDigests/*' 'process . /Name /State/Pid' \

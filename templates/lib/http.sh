@@ -58,10 +58,13 @@ set_tls_options() {
     [ ! -s "$1/cert.pem" ] || tls_options+=(--cert "$1/cert.pem" --key "$1/key.pem")
 }
 
-# curl_bodies SERVICE ARGUMENT…: makes all requests with one curl, and passes the responses to `print_bodies`.
+# curl_bodies SERVICE ARGUMENT…: makes all requests with one curl, and passes the responses to `print_bodies`. curl's own timeout
+# applies to each request, and $HTTP_TOTAL to all together.
 curl_bodies() {
-    local fields
-    split_fields "$(exec curl -gs --tlsv1.2 --noproxy '*' -m "${HTTP_TIMEOUT:-8}" -w $'\036%{http_code}\036' "${@:2}")" $'\036'
+    local fields said
+    said=$(exec ${HTTP_TOTAL:+timeout --foreground "$HTTP_TOTAL"} curl -gs --tlsv1.2 --noproxy '*' -m "${HTTP_TIMEOUT:-8}" \
+        -w $'\036%{http_code}\036' "${@:2}") || [ $? != 124 ] || said=''
+    split_fields "$said" $'\036'
     print_bodies "$1" "${fields[@]}"
 }
 

@@ -42,4 +42,5 @@ fail() {
 }
 
 # end: prints the remaining records and the end marker.
-end() { printf '%send\t%s\t%s\n' "$records" "$nonce" "$(date +%s)"; }
+# shellcheck disable=SC3028 # without it, `date` is used
+end() { printf '%send\t%s\t%s\n' "$records" "$nonce" "${EPOCHSECONDS:-$(date +%s)}"; }

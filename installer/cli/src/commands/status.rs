@@ -22,7 +22,7 @@ use apps::view::View;
 use config::resolve::Cluster;
 use deploy::event::{Event, HostReport, Outcome, Service, Totals};
 use deploy::host::{relevant_lines, until_last_failure};
-use deploy::run::{HostRun, Run};
+use deploy::run::{HostRun, Run, ServiceProblems};
 use facts::finding::Finding;
 use facts::redact::Redactor;
 use facts::{leaders, problems};
@@ -125,8 +125,9 @@ impl ClusterStatus {
     pub(super) fn of(prepared: &Prepared, run: &mut Run<'_>) -> Result<Self, Failure> {
         run.plan(&prepared.converge());
         let cluster = &prepared.cluster;
-        let findings = [standing(run), run.service_warnings()?].concat();
-        let of_applications = run.problems_of_applications()?;
+        let standing = standing(run);
+        let ServiceProblems { warnings, of_applications } = run.service_problems()?;
+        let findings = [standing, warnings].concat();
         // This comes last, so that a host that was lost during the queries above is unreachable.
         let hosts = run.on_all(|host| {
             let mut status = of_host(host);

@@ -144,7 +144,10 @@ impl World {
     /// What a working firewall does to a test of it; no answer to any other question.
     fn through_firewall(&self, from: &str, question: &Question) -> Answer {
         match question {
-            Question::Script(script) if script.contains("echo rejected") => text("rejected\n"),
+            Question::Script(script) if script.contains("echo $to rejected") => {
+                let targets = script.rsplit_once(" - ").unwrap().1.split(' ');
+                text(&String::from_iter(targets.map(|target| format!("{target} rejected\n"))))
+            }
             Question::Connect { address, port } | Question::ConnectBriefly { address, port } => {
                 let target =
                     self.cluster.hosts.iter().find(|host| host.address.to_string() == *address).unwrap();

@@ -58,32 +58,35 @@ impl Run<'_> {
 
     /// Returns the current problems of the cluster's applications. The list starts with temporary changes that
     /// interrupted runs have not undone, and continues with the failures and warnings of the application health checks.
-    ///
-    /// # Errors
-    /// No threads are available.
-    pub fn problems_of_applications(&mut self) -> Result<Vec<Finding>, RunError> {
-        let mut findings = self.ask_services(Duration::ZERO, health::questions, health::checks)?;
+    /// Checks that have failed in `findings` are repeated first.
+    pub(super) fn problems_of_applications(
+        &mut self,
+        mut findings: Vec<Finding>,
+        mut view: Option<View>,
+    ) -> Result<Vec<Finding>, RunError> {
         for _ in 1..MAX_POLLS {
             if findings.iter().any(Finding::fails) {
-                findings = self.ask_services(PAUSE, health::questions, health::checks)?;
+                (findings, view) = self.ask_services(PAUSE, health::questions, |proof| {
+                    (health::checks(proof), View::of(proof))
+                })?;
             }
         }
         findings.retain(|finding| !finding.ok);
-        Ok([self.unfinished(), self.lost_networks(), self.with_unreachable_agents(findings)?].concat())
+        Ok([self.unfinished(), self.lost_networks(), self.with_unreachable_agents(findings, view)].concat())
     }
 
     /// Adds the agents that the masters cannot reach, with their applications: those of the run, and those that are no
     /// longer in the inventory.
-    fn with_unreachable_agents(&mut self, problems: Vec<Finding>) -> Result<Vec<Finding>, RunError> {
+    fn with_unreachable_agents(&mut self, problems: Vec<Finding>, view: Option<View>) -> Vec<Finding> {
         let agents = self.hosts.iter().filter(|host| host.resolved.runs("mesos-agent"));
         let agents = BTreeSet::from_iter(agents.map(|host| host.resolved.agent_name.clone()));
-        let Some(mut view) = self.view()? else { return Ok(problems) };
+        let Some(mut view) = view else { return problems };
         let cluster = self.options.cluster;
         let masters = Vec::from_iter(cluster.running("mesos-master").map(|host| host.name.clone()));
         view.probe_agents(&mut self.connections(Vec::new(), &mut |_| {}), &masters, |agent| {
             agents.contains(agent) || cluster.agent(agent).is_none()
         });
-        Ok(health::with_unreachable_agents(cluster, &view, problems))
+        health::with_unreachable_agents(cluster, &view, problems)
     }
 
     /// Whether Marathon has a role, which volumes need: in the inventory, or still on a host. The site's own

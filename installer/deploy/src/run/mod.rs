@@ -34,6 +34,7 @@ pub use error::RunError;
 pub use gather::Histories;
 pub use host_run::{CannotPlan, ConnectedHost, HostRun, outcome_of};
 pub use mission::{Members, Mission, Switches, Target};
+pub use verify::ServiceProblems;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};

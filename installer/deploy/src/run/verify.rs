@@ -10,6 +10,8 @@ use model::{HostName, RoleName, UnitName};
 
 use super::{HostRun, Mission, Run, RunError};
 use crate::event::Event;
+use apps::health;
+use apps::view::View;
 use config::desired::{DesiredHost, ManagedUnit};
 use config::resolve::{Cluster, ClusterHost};
 use facts::finding::Finding;
@@ -34,6 +36,13 @@ const PAUSE: Duration = Duration::from_secs(1);
 
 /// The maximum number of times that the checks are repeated to confirm a failure that was seen only once.
 const REPEATS: usize = 3;
+
+/// What `status` learns from the services themselves.
+#[derive(Debug)]
+pub struct ServiceProblems {
+    pub warnings: Vec<Finding>,
+    pub of_applications: Vec<Finding>,
+}
 
 /// A function that builds the queries to run on a host.
 type Questions = fn(&Cluster, &ClusterHost, &DesiredHost) -> Vec<Question>;
@@ -107,19 +116,25 @@ impl Run<'_> {
         }
     }
 
-    /// Runs the `verify` rules that roles mark for `status`. Hosts with an unhealthy service get no such warnings, which
-    /// would only repeat that problem.
+    /// Returns the warnings of the `verify` rules that roles mark for `status`, and the problems of the applications.
+    /// Hosts with an unhealthy service get no such warnings, which would only repeat that problem.
     ///
     /// # Errors
     /// No threads are available.
-    pub fn service_warnings(&mut self) -> Result<Vec<Finding>, RunError> {
-        let mut warnings =
-            self.ask_services(Duration::ZERO, verify::status_questions, verify::status_warnings)?;
+    pub fn service_problems(&mut self) -> Result<ServiceProblems, RunError> {
+        let (mut warnings, checks, view) = self.ask_services(
+            Duration::ZERO,
+            |cluster, host, desired| {
+                [verify::status_questions(cluster, host, desired), health::questions(cluster, host, desired)]
+                    .concat()
+            },
+            |proof| (verify::status_warnings(proof), health::checks(proof), View::of(proof)),
+        )?;
         let unhealthy =
             self.hosts.iter().filter(|host| host.steps().is_none_or(|plan| !plan.unhealthy.is_empty()));
         let unhealthy: BTreeSet<&HostName> = unhealthy.map(HostRun::name).collect();
         warnings.retain(|warning| warning.host.as_ref().is_none_or(|host| !unhealthy.contains(host)));
-        Ok(warnings)
+        Ok(ServiceProblems { warnings, of_applications: self.problems_of_applications(checks, view)? })
     }
 
     /// Waits for the running members of ensembles to become healthy. The state of such a service is unknown until its

@@ -179,7 +179,7 @@ fn a_network_that_is_gone_is_a_failure_and_a_new_one_is_not() {
     let mut site = Site { bench, desired };
     site.declare_in(&inventory, "networks.pages = {}");
     let lost = |site: &Site| {
-        let found = site.bench.inspect(&site.desired, |run| run.problems_of_applications().unwrap());
+        let found = site.bench.inspect(&site.desired, |run| run.service_problems().unwrap().of_applications);
         Vec::from_iter(found.into_iter().filter(|it| it.name == "policy" && it.fails()).map(|it| it.seen))
     };
     assert_eq!(lost(&site), [""; 0]);

@@ -83,8 +83,7 @@ fn a_host_that_is_lost_after_its_facts_were_read_is_unreachable_for_status() {
     );
     bench.inspect(&desired, |run| {
         bench.hosts.host("a").unreachable = true;
-        run.service_warnings().unwrap();
-        run.problems_of_applications().unwrap();
+        run.service_problems().unwrap();
         let lost = run.hosts.iter().filter(|host| host.connection.is_err());
         assert_eq!(Vec::from_iter(lost.map(|host| host.name().as_str())), ["a"]);
     });
@@ -113,7 +112,7 @@ fn an_agent_that_the_masters_cannot_reach_is_reported_in_place_of_its_applicatio
     ];
     bench.hosts.host("m").lines.extend(responses.map(|(path, body)| (path.to_owned(), body.to_owned())));
     let assert_reports = |expected: [&str; 2]| {
-        let mut found = bench.inspect(&desired, |run| run.problems_of_applications().unwrap());
+        let mut found = bench.inspect(&desired, |run| run.service_problems().unwrap().of_applications);
         found.retain(|it| it.name == "applications");
         let matches = found.iter().zip(expected).all(|(it, start)| it.seen.starts_with(start));
         assert!(found.len() == 2 && matches, "{found:?}");

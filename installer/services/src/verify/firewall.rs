@@ -6,7 +6,7 @@ use config::desired::firewall::ROLE;
 use config::resolve::{Cluster, ClusterHost};
 use facts::finding::{Finding, NamedCheck};
 use facts::proof::{Asked, Proof};
-use facts::{Answer, Question, Reached};
+use facts::{Question, Reached};
 use model::diagnostic::{few, quantity};
 
 pub(super) const CHECK: NamedCheck = NamedCheck {
@@ -31,33 +31,49 @@ struct Probe<'a> {
     caller: Caller,
 }
 
+/// Prints a line for each `ADDRESS/PORT`. A connection that hangs has none, and must not cost the others theirs.
+const AS_USER: &str = "timeout 15 chroot --userspec=65534:65534 / bash -c 'for to; do \
+    if : 3<>/dev/tcp/$to; then echo $to admitted; else echo $to rejected; fi & done; wait' 2>/dev/null -";
+
+/// The one query for all probes by an ordinary user, since changing the user costs more than the connections.
+fn user_question(probes: &[Probe<'_>]) -> Option<Question> {
+    let of_user = probes.iter().filter(|probe| probe.caller == Caller::User);
+    let targets = String::from_iter(of_user.map(|probe| format!(" {}", probe.destination())));
+    (!targets.is_empty()).then(|| Question::Script(format!("{AS_USER}{targets}")))
+}
+
 impl Probe<'_> {
-    fn question(&self) -> Question {
+    fn destination(&self) -> String {
+        format!("{}/{}", self.target.address, self.port)
+    }
+
+    fn root_question(&self) -> Option<Question> {
         let (address, port) = (self.target.address.to_string(), self.port);
         match self.caller {
-            Caller::Client => Question::Connect { address, port },
-            Caller::Stranger => Question::ConnectBriefly { address, port },
-            Caller::User => Question::Script(format!(
-                "chroot --userspec=65534:65534 / bash -c \
-                 'if : 3<>/dev/tcp/{address}/{port}; then echo admitted; else echo rejected; fi' 2>/dev/null"
-            )),
+            Caller::Client => Some(Question::Connect { address, port }),
+            Caller::Stranger => Some(Question::ConnectBriefly { address, port }),
+            Caller::User => None,
         }
     }
 
-    /// `None` if the test could not run.
-    fn is_admitted(&self, answer: &Answer) -> Option<bool> {
-        if self.caller == Caller::User {
-            return answer.text().map(|text| text.trim() != "rejected");
-        }
-        match answer.reached(&self.target.address.to_string()) {
+    /// `None` if the test could not run. `of_user` is the response to [`user_question`].
+    fn is_admitted(&self, asked: &Asked<'_>, of_user: &str) -> Option<bool> {
+        let Some(question) = self.root_question() else {
+            let start = self.destination() + " ";
+            return of_user
+                .lines()
+                .find_map(|line| line.strip_prefix(&start))
+                .map(|result| result != "rejected");
+        };
+        match asked.answer(&question).reached(&self.target.address.to_string()) {
             Reached::Answered => Some(true),
             Reached::Not(_) => Some(false),
             Reached::Unknown(_) => None,
         }
     }
 
-    fn problem(&self, asked: &Asked<'_>) -> Option<String> {
-        let what = match (self.caller, self.is_admitted(asked.answer(&self.question()))) {
+    fn problem(&self, asked: &Asked<'_>, of_user: &str) -> Option<String> {
+        let what = match (self.caller, self.is_admitted(asked, of_user)) {
             (_, None) => "could not be tested",
             (Caller::Client, Some(false)) => "is closed to this host",
             (Caller::Stranger, Some(true)) => "is open to this host",
@@ -93,7 +109,8 @@ fn probes<'a>(cluster: &'a Cluster, host: &ClusterHost) -> Vec<Probe<'a>> {
 }
 
 pub(super) fn questions(cluster: &Cluster, host: &ClusterHost) -> Vec<Question> {
-    probes(cluster, host).iter().map(Probe::question).collect()
+    let probes = probes(cluster, host);
+    probes.iter().filter_map(Probe::root_question).chain(user_question(&probes)).collect()
 }
 
 pub(super) fn checks(proof: &Proof<'_>) -> Vec<Finding> {
@@ -101,10 +118,12 @@ pub(super) fn checks(proof: &Proof<'_>) -> Vec<Finding> {
     let present: BTreeSet<_> = proof.hosts.iter().map(|asked| &asked.host.name).collect();
     let of_host = |asked: &Asked<'_>| {
         let mut probes = probes(proof.cluster, asked.host);
+        let of_user = user_question(&probes).and_then(|it| asked.answer(&it).text()).unwrap_or_default();
         probes.retain(|probe| present.contains(&probe.target.name));
         probes.first()?;
         let finding = |ok, seen: String| Finding::proof(CHECK.name, Some(&asked.host.name), ok, seen);
-        let problems: Vec<String> = probes.iter().filter_map(|probe| probe.problem(asked)).collect();
+        let problems: Vec<String> =
+            probes.iter().filter_map(|probe| probe.problem(asked, &of_user)).collect();
         if !problems.is_empty() {
             return Some(finding(false, few(&problems)));
         }
