@@ -11,11 +11,12 @@ import argparse
 import asyncio
 import json
 import os
+import re
 import socket
 import ssl
 import struct
 import sys
-from typing import List, Optional, Set, Tuple
+from typing import Dict, List, Optional, Set, Tuple
 from urllib.parse import urlsplit
 
 Streams = Tuple[asyncio.StreamReader, asyncio.StreamWriter]
@@ -26,7 +27,7 @@ INTERVAL = 5
 # Docker would connect to the listed members from then on, without a certificate. Clients wait for each answer, so a request
 # begins a read.
 LIST_MEMBERS = b"GET /v2/members "
-FAILURES = (OSError, ValueError, asyncio.TimeoutError)
+FAILURES = (OSError, ValueError, EOFError, asyncio.TimeoutError, asyncio.LimitOverrunError)
 
 # From sock_diag(7).
 NETLINK_SOCK_DIAG = 4
@@ -87,6 +88,19 @@ async def refuse(client: Streams, status: str, message: str) -> None:
         pass
 
 
+async def ask_for_leader(streams: Streams) -> bool:
+    """Whether the member knows a leader. Reads the whole response, so that the connection can be used again."""
+    reader, writer = streams
+    writer.write(b"GET /v2/members/leader HTTP/1.1\r\nHost: localhost\r\n\r\n")
+    head = await reader.readuntil(b"\r\n\r\n")
+    length = re.search(rb"(?im)^content-length: *(\d+)", head)
+    if length:
+        await reader.readexactly(int(length.group(1)))
+    else:
+        await reader.readuntil(b"\r\n0\r\n\r\n")
+    return head.startswith(b"HTTP/1.1 200 ")
+
+
 class Relay:
     """The members, of which the first is in use, and the connections to them."""
 
@@ -94,6 +108,8 @@ class Relay:
         self.members = members
         self.tls = tls
         self.open: Set[Tuple[str, asyncio.StreamWriter]] = set()
+        # By member, the connection of its last probe. A TLS handshake for each would be most of the relay's work.
+        self.probes: Dict[str, Streams] = {}
 
     async def connect(self, member: str) -> Streams:
         url = urlsplit(member)
@@ -110,15 +126,20 @@ class Relay:
                 writer.transport.abort()
 
     async def knows_leader(self, member: str) -> bool:
+        streams = self.probes.pop(member, None)
         try:
-            reader, writer = await self.connect(member)
-            try:
-                writer.write(b"GET /v2/members/leader HTTP/1.0\r\n\r\n")
-                return b" 200 " in await asyncio.wait_for(reader.readline(), TIMEOUT)
-            finally:
-                writer.close()
+            if streams is None or streams[0].at_eof() or streams[0].exception():
+                if streams:
+                    streams[1].close()
+                streams = await self.connect(member)
+            if await asyncio.wait_for(ask_for_leader(streams), TIMEOUT):
+                self.probes[member] = streams
+                return True
         except FAILURES:
-            return False
+            pass
+        if streams:
+            streams[1].transport.abort()
+        return False
 
     async def watch(self) -> None:
         """Finds a member that is silent or cut off from the others, which an open connection does not show."""

@@ -26,6 +26,8 @@ Json = Dict[str, Any]
 
 # All times are in seconds.
 PAUSE = 0.5
+# The state is fetched this often even if the metrics show no change.
+LONGEST_REUSE = 15
 MASTER_TIMEOUT = 20
 PEER_TIMEOUT = 1
 READER_TIMEOUT = 10
@@ -48,6 +50,9 @@ MAX_LOG_LINES_PER_MINUTE = 20
 MAX_LOG_LINE_LENGTH = 300
 MAX_REQUEST_BYTES = 8192
 STATE_PATH = "/master/state.json"
+# The metrics that change with a task, an agent, a framework or the leader (src/master/metrics.cpp of 0.28.2).
+UPDATES = "master/valid_status_updates"
+SIGNS_OF_CHANGE = re.compile(f"{UPDATES}|master/(elected|tasks_|slaves?_|frameworks_|messages_(re|un)?register_)")
 ADDRESS_LABELS = ("Docker.NetworkSettings.IPAddress", "MesosContainerizer.NetworkSettings.IPAddress")
 NETWORK_ERRORS = (OSError, http.client.HTTPException)
 
@@ -166,6 +171,9 @@ class Publisher:
         # When any master last had a copy: by the wall clock, for comparison with a file, and by the monotonic one.
         self.published_time = 0.0
         self.frozen_since = time.monotonic()
+        # The metrics from just before the last fetch of the state, and its time.
+        self.signs: Optional[Json] = None
+        self.fetched = 0.0
 
     def fetch(self, path: str) -> Optional[Json]:
         """Returns None if the master denies or redirects the request."""
@@ -224,9 +232,26 @@ class Publisher:
         self.election.require_complete(state)
         return state
 
+    def read_signs(self) -> Optional[Json]:
+        """The master logs each request for its state, but none for its metrics. Some of those wait for a busy allocator."""
+        metrics = self.fetch("/metrics/snapshot?timeout=200ms") or {}
+        return {name: value for name, value in metrics.items() if SIGNS_OF_CHANGE.match(name)} if UPDATES in metrics else None
+
+    def is_current(self) -> bool:
+        """Whether the last result still holds. A follower's does while another master has a copy."""
+        is_recent = time.monotonic() - self.fetched < LONGEST_REUSE
+        earlier, self.signs = self.signs, None
+        if not self.compressed:
+            return is_recent and self.source not in (None, self.options.address)
+        self.signs = self.read_signs()
+        return is_recent and self.signs is not None and self.signs == earlier
+
     def refresh(self) -> None:
         compressed = None
         try:
+            if self.is_current():
+                return
+            self.fetched = time.monotonic()
             copy = copy_state(self.complete_state(), self.options.follow_health, self.options.member)
             compressed = gzip.compress(json.dumps(copy, separators=(",", ":")).encode(), compresslevel=3)
             status = "the state is published"

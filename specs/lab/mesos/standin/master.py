@@ -27,6 +27,7 @@ class Master:
         self.lock, self.agents, self.schedulers, self.closed = threading.RLock(), {}, {}, {}
         # By framework: its role and user, which like the real master this one never updates.
         self.registrations = {}
+        self.status_updates = 0
         self.registry = registry.Registry(flags["work_dir"])
         self.credentials = read_json(flags["credentials"])["credentials"] if flags["credentials"] else []
         # The MasterInfo that this master publishes in ZooKeeper; its own `ip` is the four bytes as a number.
@@ -114,6 +115,7 @@ class Master:
         name = told.get("id") or f"{self.id}-S{uuid.uuid4()}"
         if name not in self.agents:
             logging.info("Registered agent %s at %s (%s)", name, told["pid"], told["hostname"])
+        self.status_updates += told.get("tasks") != self.agents.get(name, {}).get("tasks")
         # Another agent at the same address has been replaced.
         self.agents = {other: agent for other, agent in self.agents.items() if agent["pid"] != told["pid"]}
         if not told.get("leaves"):
@@ -166,6 +168,8 @@ class Master:
         """Returns the supported part of the real master's metrics."""
         active = sum(map(self.is_active, self.agents.values()))
         metrics = {"master/elected": float(self.leads()), "master/slaves_active": active}
+        metrics |= {"master/slaves_inactive": len(self.agents) - active, "master/frameworks_active": len(self.registrations)}
+        metrics |= {"master/valid_status_updates": self.status_updates}
         # This metric exists only after the elected master has read the registry.
         return metrics | ({"registrar/registry_size_bytes": 451.0} if self.leads() and self.recovered else {})
 

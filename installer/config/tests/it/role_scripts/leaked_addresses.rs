@@ -79,7 +79,8 @@ fn nothing_is_released_during_a_restore_or_after_a_failed_query() {
 #[test]
 fn the_service_releases_addresses() {
     let place = agent();
-    place.program("sleep", "kill $PPID");
-    place.says("chmod +x /var/lib/leaked-addresses && bash /var/lib/address-cleanup");
+    let until_the_first_line =
+        "exec 3< <(exec bash /var/lib/address-cleanup); read -r -u 3 && kill $! && cat <&3";
+    place.says(&format!("chmod +x /var/lib/leaked-addresses && bash -c '{until_the_first_line}'"));
     assert_eq!(releases(&place), 1);
 }

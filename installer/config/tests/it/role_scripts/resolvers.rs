@@ -70,17 +70,23 @@ fn mesos_dns_gets_only_servers_that_it_accepts_and_that_do_not_lead_back() {
 
 #[test]
 fn mesos_dns_is_restarted_only_for_other_servers_or_a_hang() {
-    for (rewritten, probe_status, is_restarted) in [
-        ("search site.test\nnameserver 10.0.0.53", 1, false),
-        ("nameserver 10.0.0.54", 1, true),
-        ("nameserver 10.0.0.53", 124, true),
+    // The kernel accepts connections for it, and nothing responds. Port 0 refuses them.
+    let hung = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    for (rewritten, port, is_restarted) in [
+        ("search site.test\nnameserver 10.0.0.53", 0, false),
+        ("nameserver 10.0.0.54", 0, true),
+        ("nameserver 10.0.0.53", hung.local_addr().unwrap().port(), true),
     ] {
         let agent = Agent::new("", &format!("{OURS}nameserver 10.0.0.53\n"));
         agent.write("run/mesos-dns/config.json", &agent.0.says("mesos-dns-config"));
         agent.write("etc/resolv.conf", rewritten);
-        // The second pause fails, which stops the watchdog.
-        agent.0.program("sleep", r#"mkdir "$0.done" 2>/dev/null"#);
-        agent.0.program("timeout", &format!("exit {probe_status}"));
+        let path = agent.0.path("bin/mesos-dns-watchdog.sh");
+        let one_round = fs_err::read_to_string(&path)
+            .unwrap()
+            .replace("read -r -t 3 -u \"$never\"", "((${rounds:=0} + rounds++))");
+        let on_loopback = one_round.replace("$ADDRESS/$PORT", &format!("127.0.0.1/{port}"));
+        fs_err::write(path, if port == 0 { on_loopback } else { on_loopback.replace("-t 10 ", "-t 0.1 ") })
+            .unwrap();
         agent.0.program("systemctl", r#"echo "$*""#);
         let said = agent.0.says("mesos-dns-watchdog");
         assert_eq!(said.ends_with("try-restart mesos-dns.service"), is_restarted, "{rewritten}: {said}");

@@ -51,7 +51,10 @@ def task(task_id, state="TASK_RUNNING", **status):
 
 class Master(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
-        value = {"/master/state.json": self.server.state, "/registrar(1)/registry": self.server.registry}[self.path]
+        server = self.server
+        server.requests.append(self.path)
+        values = {"/master/state.json": server.state, "/registrar(1)/registry": server.registry, "/metrics/snapshot": server.metrics}
+        value = values[self.path.partition("?")[0]]
         self.send_response(value if isinstance(value, int) else 200)
         self.end_headers()
         if not isinstance(value, int):
@@ -69,7 +72,7 @@ class Publishing(unittest.TestCase):
         self.lock.touch()
         os.utime(self.lock, (0, 0))
         self.master = self.serve(socketserver.TCPServer(("127.0.0.1", 0), Master))
-        self.master.registry = registry("a", "b")
+        self.master.registry, self.master.metrics, self.master.requests = registry("a", "b"), 403, []
         self.options = argparse.Namespace(
             listen="127.0.0.1", port=0, frozen_file=str(self.frozen), master=f"127.0.0.1:{self.master.server_address[1]}",
             work_dir=directory.name, tls=False, follow_health=True, address="127.0.0.1", member=["127.0.0.1", "127.0.0.2"],
@@ -125,6 +128,18 @@ class Publishing(unittest.TestCase):
         self.assertNotIn("SECRET", copy)
         for part in (PID, "127.0.0.9:5051", "192.168.0.7", "172.17.0.2", "[31000-31000]", '{"name":"http","number":80,"protocol":"tcp"}'):
             self.assertIn(part, copy)
+
+    def test_the_state_is_fetched_only_if_the_metrics_have_changed(self):
+        self.master.metrics = {"master/valid_status_updates": 1, "master/slaves_active": 2, "master/uptime_secs": 0}
+        for self.master.metrics["master/uptime_secs"] in range(120):
+            self.assertEqual(self.after(0.5), ["web.1"])
+        self.assertEqual(self.master.requests.count("/master/state.json"), 5)
+        for number, name in enumerate(["master/valid_status_updates", "master/slaves_active"], 2):
+            self.tasks[:] = [task(f"web.{number}")]
+            self.master.metrics[name] += 1
+            self.assertEqual(self.after(0.5), [f"web.{number}"])
+        self.master.metrics = self.master.state = 503
+        self.assertIn("status 503", self.after(0.5))
 
     def test_each_election_waits_for_agents_and_then_frameworks(self):
         for _ in range(2):
