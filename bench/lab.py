@@ -1,4 +1,4 @@
-"""Booted hosts with an inventory, their subnets, and connections of tasks: the common parts of the programs in this folder."""
+"""Booted hosts with an inventory, their subnets, and connections of tasks: the harness of both benchmark programs."""
 
 import base64
 import ipaddress
@@ -44,6 +44,11 @@ def packages(tool, folder, first):
         first = folder / "dist"
         subprocess.run([tool, "build", "--release", "lab", "--out", first], check=True, capture_output=True)
     return first
+
+
+def release_of(repository: pathlib.Path) -> str:
+    [release] = [path.name for path in repository.iterdir() if not path.name.startswith(".")]
+    return release
 
 
 class Lab:
@@ -224,7 +229,11 @@ class Connections(threading.Thread):
 
 def set_result(results, heading, result):
     """Replaces the table below a heading of a Markdown file with one that has a row for each entry of `result`."""
-    set_table(results, heading, "| | result |\n|---|---|\n" + "".join(f"| {key} | {value} |\n" for key, value in result.items()))
+    set_table(results, heading, result_table(result))
+
+
+def result_table(result: dict[str, object]) -> str:
+    return "| | result |\n|---|---|\n" + "".join(f"| {key} | {value} |\n" for key, value in result.items())
 
 
 def set_table(results: pathlib.Path, heading: str, table: str) -> None:

@@ -3,7 +3,7 @@
 import itertools
 import unittest
 
-from shop_oracle import Database, Load, Report
+from shop.oracle import Database, Load, Report
 
 
 class OracleTest(unittest.TestCase):

@@ -6,7 +6,7 @@ import subprocess
 import tomllib
 from typing import Any
 
-from lab import Lab
+from lab import Lab, release_of
 
 # A member of etcd that waits for a CPU must not be taken for a failed one.
 ETCD_TUNING = {"etcd_election_timeout": 3000, "etcd_heartbeat_interval": 300}
@@ -33,8 +33,7 @@ class TunedLab(Lab):
     def __init__(
         self, tool: pathlib.Path, folder: pathlib.Path, subnet: str, packages: pathlib.Path, masters: int, agents: int, reuse: bool = False
     ) -> None:
-        [release] = [path.name for path in packages.iterdir() if not path.name.startswith(".")]
-        super().__init__(tool, folder, subnet, masters, agents, "--release", release, reuse=reuse)
+        super().__init__(tool, folder, subnet, masters, agents, "--release", release_of(packages), reuse=reuse)
         self.inventory = tomllib.loads((folder / ("inventory.toml" if reuse else "lab/inventory.toml")).read_text())
         self.inventory["packages"]["repo"] = str(packages.resolve())
         self.inventory["ssh"] |= {"identity_file": "lab/id_ed25519", "known_hosts": "lab/known_hosts"}

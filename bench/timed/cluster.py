@@ -3,7 +3,7 @@
 import json
 import tomllib
 
-from timed.hosts import booted
+from timed.hosts import NEW_NOTE, add_notes, booted
 from timed.timer import Plain, Row, Timer
 
 SSH = Plain("`ssh true`", "each true")
@@ -73,10 +73,10 @@ def applications(timer: Timer) -> None:
 
 def changes(timer: Timer) -> None:
     timer.time("`verify --tasks`", "ours verify $i --tasks")
-    timer.run("""grep -q '^\\[vars\\]' $i || echo '[vars]' >>$i; sed -i '/^\\[vars\\]/a bench_note = 1' $i""")
+    timer.run(NEW_NOTE)
     timer.time("`apply`, ten files on each host", "ours apply $i --yes", SSH)
     timer.time("`rollback`", "ours rollback $i --yes", SSH)
-    timer.run("sed -i /^bench_note/d $i")
+    timer.run("sed -i 's/^bench_note = .*/bench_note = 0/' $i")
     reboot = """on agent-2 'touch /run/before && systemctl reboot' || :
         until on agent-2 '! test -e /run/before && systemctl is-system-running --wait'; do sleep 0.5; done"""
     timer.time("`reboot` of one agent", "ours reboot $i --yes --limit agent-2", Plain("`ssh reboot`, until it has booted", reboot))
@@ -91,13 +91,14 @@ def import_cluster(timer: Timer) -> None:
 
 def measure(timer: Timer) -> None:
     sizes = timer.size.masters, timer.size.agents
-    with booted(timer, *sizes) as lab_rows:
+    timer.run("tool lab down --dir lab; rm -rf lab")
+    timer.time("`lab up`", f"tool lab up --dir lab --subnet {timer.subnet} --masters {sizes[0]} --agents {sizes[1]}")
+    timer.time("`lab down`", "tool lab down --dir lab")
+    with booted(timer, *sizes):
         installation, removal = plain_installation(timer)
         import_cluster(timer)
-    for name, row in lab_rows.items():
-        timer.keep(name, row)
     with booted(timer, *sizes):
-        timer.run("""sed -i 's/^roles = \\[/&"bench-notes", /' $i""")
+        add_notes(timer)
         timer.keep("`apply`, first run", Row(timer.run("ours apply $i --yes"), "`scp`, `dnf install`", installation))
         applications(timer)
         changes(timer)

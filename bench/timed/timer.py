@@ -59,6 +59,8 @@ class Timer:
     # Shell functions and variables for the scripts.
     prelude: str = ""
     rows: dict[str, dict[Size, Row]] = dataclasses.field(default_factory=dict)
+    # The results that have tables of their own, by heading.
+    results: dict[str, dict[str, object]] = dataclasses.field(default_factory=dict)
 
     @property
     def work(self) -> pathlib.Path:

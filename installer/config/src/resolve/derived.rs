@@ -6,7 +6,8 @@ use serde_json::Value as Json;
 
 use super::{ClusterHost, HostVars};
 
-/// The most agents that can each fetch the master's state every second. The limits are extrapolated from `bench/refresh`.
+/// The most agents that can each fetch the master's state every second. The limits are extrapolated from
+/// `bench/events refresh`.
 pub fn agents_at_one_second(has_state_copy: bool) -> usize {
     if has_state_copy { 200 } else { 16 }
 }

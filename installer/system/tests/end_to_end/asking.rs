@@ -32,17 +32,30 @@ impl Lab {
         }
     }
 
-    /// Checks that an `apply` with nothing to do starts at most so many programs on a host, and none of the expensive ones.
-    pub(crate) fn assert_starts_at_most(&self, host: &str, limit: usize) {
-        let apply = self.command("apply", &["--yes", "--limit", host]);
-        let mut counter = Command::new(testkit::page::root().join("bench/programs"));
+    /// Checks that a command with nothing to do starts at most so many programs and processes on a host, and none of
+    /// the expensive programs.
+    pub(crate) fn assert_starts_at_most(
+        &self,
+        command: &[&str],
+        host: &str,
+        limit: usize,
+        most_forks: usize,
+    ) {
+        let tool = self.command(command[0], &[&command[1..], &["--limit", host]].concat());
+        let mut counter = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/end_to_end/programs.sh"));
         counter
             .arg(self.on(host, "readlink /proc/self/ns/pid"))
-            .arg(apply.get_program())
-            .args(apply.get_args());
+            .arg(tool.get_program())
+            .args(tool.get_args());
         let output = counter.output().unwrap();
         assert!(output.status.success(), "{}", text(&output.stderr));
-        let programs: Vec<String> = text(&output.stdout).lines().map(str::to_owned).collect();
+        let (forks, programs): (Vec<String>, Vec<String>) =
+            text(&output.stdout).lines().map(str::to_owned).partition(|line| line == "(fork)");
+        assert!(
+            (programs.len()..=most_forks).contains(&forks.len()),
+            "{command:?} forks {} times on {host}",
+            forks.len()
+        );
         let said = format!("{host} starts {} programs: {}", programs.len(), programs.join(" "));
         assert!(programs.iter().any(|program| program == "rpm") && programs.len() <= limit, "{said}");
         assert!(

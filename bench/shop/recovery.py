@@ -13,9 +13,9 @@ import time
 from collections.abc import Callable
 
 from lab import Violation
-from shop import DATABASES, Json, tasks_in
-from shop_operator import REFUSED, Operator, Result, draw_kill
-from shop_oracle import Database
+from shop.cluster import DATABASES, Json, tasks_in
+from shop.operator import REFUSED, Operator, Result, draw_kill
+from shop.oracle import Database
 
 # The seconds that the shop has to recover by itself, or after a command. Marathon may launch a waiting task only once a minute.
 RECOVERY = 180

@@ -11,8 +11,8 @@ import time
 from collections.abc import Callable, Iterator
 
 from lab import LIMIT, Violation, failures
-from shop import DATABASES, Json, Shop, tasks_in
-from shop_observer import Observer
+from shop.cluster import DATABASES, Json, Shop, tasks_in
+from shop.observer import Observer
 
 REFUSED, LOCKED = 4, 5
 # Each command's approximate duration in seconds, within which it is killed.

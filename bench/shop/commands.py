@@ -8,10 +8,10 @@ import tarfile
 import uuid
 
 from lab import Violation
-from shop import DATABASES, Customer, Json, tasks_in
-from shop_observer import count_rows
-from shop_operator import REFUSED, Kill, Operator, Result, draw_kill
-from shop_oracle import Load, Rows, contains
+from shop.cluster import DATABASES, Customer, Json, tasks_in
+from shop.observer import count_rows
+from shop.operator import REFUSED, Kill, Operator, Result, draw_kill
+from shop.oracle import Load, Rows, contains
 
 ERASE = "systemctl stop marathon mesos-master etcd zookeeper && rm -rf /var/lib/etcd/* /var/lib/zookeeper /var/lib/mesos"
 # The seconds for which a request waits for Marathon.

@@ -13,7 +13,7 @@ import time
 import tomllib
 from typing import Any
 
-from hardware import Hardware, unmount_disks
+from shop.hardware import Hardware, unmount_disks
 from lab import ROOT, Violation
 from tuned import ETCD_TUNING, TunedLab
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Measures what a refresh of Mesos-DNS costs a Mesos master and the publisher of `state-copy`, and how far names lag."""
 
 import argparse
@@ -7,11 +6,10 @@ import math
 import pathlib
 import statistics
 import subprocess
-import sys
 import tomllib
 
-from lab import ROOT, Violation, free_subnets, set_result
-from refresh_load import TASKS_PER_AGENT, Load, Master, cpu_seconds, generated_state, measure
+from lab import ROOT, Violation, set_result
+from refresh.load import TASKS_PER_AGENT, Load, Master, cpu_seconds, generated_state, measure
 from tuned import TunedLab
 
 TASK_COUNTS = [0, 20, 40]
@@ -43,7 +41,7 @@ def master_cost(asked: argparse.Namespace) -> tuple[float, float]:
     """The real master's seconds for a request, and for each task in it."""
     if asked.master_cost:
         return asked.master_cost[0] / 1e3, asked.master_cost[1] / 1e3
-    lab = TunedLab(asked.tool, asked.dir, asked.subnet or free_subnets(1)[0], asked.packages, 1, 1)
+    lab = TunedLab(asked.tool, asked.dir, asked.subnet, asked.packages, 1, 1)
     try:
         lab.must("apply", "--yes")
         costs = [cost(lab, tasks) for tasks in TASK_COUNTS]
@@ -88,26 +86,21 @@ def missed_targets(load: Load, alone: Load) -> list[str]:
     return [target for target, is_met in targets.items() if not is_met]
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--packages", type=pathlib.Path, required=True, help="the repository of release `0.28`")
+def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--master-cost", type=float, nargs=2, metavar="MS", help="an earlier run's two CPU times; no lab is booted")
-    parser.add_argument("--subnet", help="the network of the lab; by default a free one")
-    parser.add_argument("--tool", type=pathlib.Path, default=ROOT / "target/debug/calico-mesos-install")
-    parser.add_argument("--dir", type=pathlib.Path, default=ROOT / "target/refresh", help="the directory of the lab and the logs")
-    parser.add_argument("--results", type=pathlib.Path, help="a Markdown file whose table below `A refresh of Mesos-DNS` is replaced")
-    asked = parser.parse_args()
+
+
+def run(asked: argparse.Namespace) -> int:
+    if not (asked.packages / "0.28").is_dir():
+        raise SystemExit("this measures the real programs: pass the repository of release 0.28 with --packages")
     role = tomllib.loads((ROOT / "roles/mesos-master.toml").read_text())
     finished = role["vars"]["mesos_master_flags"]["default"]["max_completed_tasks_per_framework"]
     loads = {}
-    try:
-        fixed, per_task = master_cost(asked)
-        mesos_dns = unpack_mesos_dns(asked.packages, asked.dir)
-        for tasks, readers in SIZES:
-            with Master(generated_state(tasks, finished), fixed + per_task * (tasks + finished)) as master:
-                loads[tasks, readers] = measure(mesos_dns, asked.dir, master, readers)
-    except (Violation, OSError) as error:
-        sys.exit(f"{error}; the logs are in {asked.dir}")
+    fixed, per_task = master_cost(asked)
+    mesos_dns = unpack_mesos_dns(asked.packages, asked.dir)
+    for tasks, readers in SIZES:
+        with Master(generated_state(tasks, finished), fixed + per_task * (tasks + finished)) as master:
+            loads[tasks, readers] = measure(mesos_dns, asked.dir, master, readers)
     missed = missed_targets(loads[TARGET], loads[ALONE])
     result = {
         "the master's CPU time for a request": f"{fixed * 1e3:.2f} ms, and {per_task * 1e3:.3f} ms for each task",
@@ -119,8 +112,4 @@ def main() -> None:
     print(*(f"{name}: {value}" for name, value in result.items()), sep="\n")
     if asked.results:
         set_result(asked.results, "A refresh of Mesos-DNS", result)
-    sys.exit(1 if missed else 0)
-
-
-if __name__ == "__main__":
-    main()
+    return 1 if missed else 0

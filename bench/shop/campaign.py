@@ -1,5 +1,9 @@
-"""Runs a sequence of overlapping events on the shop for each seed: `bench/faults --shop`."""
+"""Runs a sequence of overlapping commands and faults on the shop of the manual for each seed.
 
+No database may serve without a row that it has acknowledged, and each must serve again afterwards.
+"""
+
+import argparse
 import concurrent.futures
 import contextlib
 import functools
@@ -9,13 +13,13 @@ import random
 import time
 
 from lab import Violation, set_result
-from shop import DATABASES, SETTINGS, Customer, Shop
-from shop_commands import Backup, Commands
-from shop_faults import Faults
-from shop_observer import Observer
-from shop_operator import Operator
-from shop_recovery import DatabaseViolation, Recovery
-from shop_sequences import COMMANDS, FAULTS, RARE_COMMANDS, RARE_FAULTS, Event, Sequence, draw
+from shop.cluster import DATABASES, SETTINGS, Customer, Shop
+from shop.commands import Backup, Commands
+from shop.faults import Faults
+from shop.observer import Observer
+from shop.operator import Operator
+from shop.recovery import DatabaseViolation, Recovery
+from shop.sequences import COMMANDS, FAULTS, RARE_COMMANDS, RARE_FAULTS, Event, Sequence, draw
 from tuned import describe
 
 # `verify` is slow, so it follows only every tenth seed and the last.
@@ -127,12 +131,18 @@ class Campaign:
         return not texts
 
 
-def campaign(shop: Shop, seeds: range, only: list[str], results: pathlib.Path | None) -> int:
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--runs", type=int, default=20, help="the number of sequences")
+    parser.add_argument("--seed", type=int, default=int(time.time()), help="the seed of the first sequence; the others count on")
+    kinds = [*FAULTS, *COMMANDS, *RARE_FAULTS, *RARE_COMMANDS]
+    parser.add_argument("--only", nargs="+", choices=kinds, default=[], help="the events to choose from")
+    parser.add_argument("--keep", action="store_true", help="leave the lab running, and reuse the one that an earlier --keep has left")
+
+
+def run(asked: argparse.Namespace) -> int:
     """Continues after a violation, unless the shop cannot be reset."""
-    only = [kind for kind in only if kind]
-    with contextlib.closing(shop):
-        if unknown := set(only) - {*FAULTS, *COMMANDS, *RARE_FAULTS, *RARE_COMMANDS}:
-            raise SystemExit(f"--only has unknown events: {', '.join(sorted(unknown))}; bench/README.md lists them")
+    seeds, only, results = range(asked.seed, asked.seed + asked.runs), asked.only, asked.results
+    with contextlib.closing(Shop(asked.tool, asked.dir, asked.subnet, asked.packages, asked.keep)) as shop:
         runner, failed = Campaign(shop), []
         try:
             runner.open()

@@ -1,8 +1,6 @@
 """Measures `validate` on inventories with an error on every host, and on files that exceed the limits."""
 
-import os
-import pathlib
-import subprocess
+from timed.timer import Cost, Timer
 
 HEAD = ('[cluster]\nname = "limits"\nrelease = "lab"\ncontainerizers = ["mesos"]\n\n'
         '[[hosts]]\nname = "master"\naddress = "10.0.0.1"\nroles = ["master"]\n')
@@ -37,29 +35,31 @@ def policy(groups: int, rules: int) -> str:
     return inventory(100, "", "") + "".join(map(table, range(groups)))
 
 
-def validate(tool: pathlib.Path, file: pathlib.Path, text: str, times: int = 1, expected: int = 2) -> dict[str, float]:
-    """The CPU time and memory (MiB) of `validate` for a file that repeats `text`."""
-    with file.open("w") as opened:
-        opened.writelines(text for _ in range(times))
-    process = subprocess.Popen([tool, "validate", file], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    _, status, usage = os.wait4(process.pid, 0)
-    if os.waitstatus_to_exitcode(status) != expected:
-        raise RuntimeError(f"validate {file} ended with {os.waitstatus_to_exitcode(status)}")
-    return {"cpu": usage.ru_utime + usage.ru_stime, "memory": usage.ru_maxrss >> 10}
+def validate(timer: Timer, text: str, status: int, times: int = 1) -> Cost:
+    """A child's peak memory starts at that of this process, so a large file is written in pieces."""
+    with (timer.work / "limits.toml").open("w") as file:
+        file.writelines(text for _ in range(times))
+    return timer.run(f"tool validate limits.toml 2>/dev/null && status=0 || status=$?; [ $status = {status} ]")
 
 
-def measure(tool: pathlib.Path, folder: pathlib.Path) -> dict[str, object]:
-    """The figures for each error with 1,000 and 10,000 hosts, for each rejected file, and for a large policy."""
-    file = folder / "limits.toml"
+def describe(cost: Cost) -> str:
+    return f"{cost.seconds:.2f} s, {cost.memory / 1e6:.0f} MB"
+
+
+def measure(timer: Timer) -> None:
     rack = '[[hosts]]\nname = "r{0}-{{1..10000}}"\naddress = "10.{0}.0.{{1..10000}}"\nroles = ["agent"]\n'
     beyond = {
-        "50 MB of `[[hosts]]`": ("[[hosts]]\n" * 1000, 5000),
-        "30,000 tables of hosts": (inventory(30_000, "", ""), 1),
-        "2,000,000 hosts in ranges": (HEAD + "".join(rack.format(number) for number in range(1, 201)), 1),
-        "50,000 nested lists": (f"{HEAD}[vars]\nx = {'[' * 50_000}{']' * 50_000}\n", 1),
-        "a log file of 1 MB": ("Jan 01 10:00:00 gate sshd[17]: session opened for user root by (uid=0)\n", 14_000),
+        "30,000 tables of hosts": inventory(30_000, "", ""),
+        "2,000,000 hosts in ranges": HEAD + "".join(rack.format(number) for number in range(1, 201)),
+        "50,000 nested lists": f"{HEAD}[vars]\nx = {'[' * 50_000}{']' * 50_000}\n",
+        "a log file of 1 MB": "Jan 01 10:00:00 gate sshd[17]: session opened for user root by (uid=0)\n" * 14_000,
     }
-    refusals = {what: validate(tool, file, text, times) for what, (text, times) in beyond.items()}
-    mistakes = {what: [validate(tool, file, inventory(count, *change), expected=0 if what == CORRECT else 2) for count in (1000, 10_000)]
-                for what, change in MISTAKES.items()}
-    return {"mistakes": mistakes, "refusals": refusals, "policy": validate(tool, file, policy(200, 20), expected=0)}
+    result = timer.results["Errors and limits"] = {}
+    for what, change in MISTAKES.items():
+        costs = (validate(timer, inventory(count, *change), 0 if what == CORRECT else 2) for count in (1000, 10_000))
+        result[f"1,000 and 10,000 hosts: {what}"] = "; ".join(map(describe, costs))
+    (timer.work / "limits.toml").write_text(inventory(10_000, "", ""))
+    result["`explain` of one of these 10,000 correct hosts"] = describe(timer.run("tool explain limits.toml --host agent-1"))
+    result["a policy of 200 groups with 20 rules each"] = describe(validate(timer, policy(200, 20), 0))
+    result["rejected: 50 MB of `[[hosts]]`"] = describe(validate(timer, "[[hosts]]\n" * 1000, 2, times=5000))
+    result |= {f"rejected: {what}": describe(validate(timer, text, 2)) for what, text in beyond.items()}

@@ -1,4 +1,4 @@
-"""The events of `bench/week`: an operator's routine work."""
+"""The events of the week: an operator's routine work."""
 
 import json
 import re
@@ -7,7 +7,7 @@ import subprocess
 import time
 
 from lab import Violation
-from week_cluster import BY_NAME, POLICY, RECORDS, WEB_SERVICES, Cluster, clients, database, docker_database, plain_service, web_services
+from week.cluster import BY_NAME, POLICY, RECORDS, WEB_SERVICES, Cluster, clients, database, docker_database, plain_service, web_services
 
 # The seconds for which a state is kept, so that clients meet it.
 DWELL = 10

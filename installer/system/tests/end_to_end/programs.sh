@@ -1,6 +1,7 @@
 #!/bin/bash
-# usage: bench/programs NAMESPACE COMMAND…
-# Runs a command, and prints the programs that the SSH sessions of a lab host start meanwhile, one per line.
+# usage: programs.sh NAMESPACE COMMAND…
+# Runs a command, and prints the programs that the SSH sessions of a lab host start meanwhile, one per line, and `(fork)`
+# for each process or thread.
 # NAMESPACE is what `readlink /proc/self/ns/pid` prints on the host.
 set -euo pipefail
 sshd=''
@@ -10,7 +11,7 @@ done
 [ -n "$sshd" ] || { echo "programs: no sshd listens in $1" >&2 && exit 2; }
 
 traces=$(mktemp -d)
-exec 3< <(exec strace --follow-forks --output-separately --successful-only --trace=execve --output="$traces/of" --attach="$sshd" 2>&1)
+exec 3< <(exec strace --follow-forks --output-separately --successful-only --trace=execve,clone,clone3,fork,vfork --output="$traces/of" --attach="$sshd" 2>&1)
 tracer=$!
 trap 'kill $tracer 2>/dev/null; rm -r "$traces"' EXIT
 read -r -u 3 said
@@ -20,4 +21,4 @@ cat <&3 >/dev/null &
 kill $tracer
 wait
 trap 'rm -r "$traces"' EXIT
-sed -n 's|^execve("\([^"]*/\)\{0,1\}\([^"]*\)".*|\2|p' "$traces"/* | sort
+sed -n -e 's/^\(clone3\?\|v\?fork\)(.*/(fork)/p' -e 's|^execve("\([^"]*/\)\{0,1\}\([^"]*\)".*|\2|p' "$traces"/* | sort

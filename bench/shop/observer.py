@@ -10,8 +10,8 @@ import threading
 import time
 
 from lab import Violation
-from shop import DATABASES, Shop, app_of
-from shop_oracle import Database, Report, Rows
+from shop.cluster import DATABASES, Shop, app_of
+from shop.oracle import Database, Report, Rows
 
 
 def count_rows(content: bytes) -> Rows:

@@ -7,9 +7,9 @@ import signal
 import time
 
 from lab import Violation
-from shop import DATABASES, REMOVAL, Customer
-from shop_operator import Operator
-from shop_outages import Outages
+from shop.cluster import DATABASES, REMOVAL, Customer
+from shop.operator import Operator
+from shop.outages import Outages
 
 UNITS = {"master": ["zookeeper", "etcd", "mesos-master", "marathon"], "agent": ["mesos-slave", "docker", "calico", "etcd-relay"]}
 # For each service, a script that succeeds on its leader's host. Only the leading Marathon has its scheduler's port.

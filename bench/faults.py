@@ -1,38 +1,29 @@
-#!/usr/bin/env python3
 """A campaign of faults: runs that change a cluster are hit at random moments, and one `apply` must repair each.
 
 A run is a change of the cluster with one fault. After it, `apply` ends with 0, `verify` passes with an empty plan, all keys
 and znodes are there, the task still has its connection, and no temporary files and scripts are left. Meanwhile all members of the
 ensembles are asked every 200 ms.
-
-With --shop, a run is a sequence of overlapping commands and faults on the shop of the manual. No database may serve without a row that it
-has acknowledged, and each must serve again afterwards (shop_campaign.py).
 """
 
-import argparse
 import collections
 import contextlib
 import ipaddress
 import json
 import math
 import os
-import pathlib
 import queue
 import random
 import re
 import shutil
 import signal
 import subprocess
-import sys
 import threading
 import time
 import urllib.error
 import urllib.parse
 import urllib.request
 
-import shop_campaign
-from lab import LIMIT, ROOT, Connections, Lab, Violation, ask, failures, free_subnets, packages, set_result
-from shop import Shop
+from lab import LIMIT, ROOT, Connections, Lab, Violation, ask, free_subnets, set_result
 
 STATE, CACHE = "/var/lib/calico-mesos-install", "/var/cache/calico-mesos-install"
 # Files that the tool writes.
@@ -488,31 +479,20 @@ def newer_packages(tool, folder, first):
     return second
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+def add_arguments(parser):
     parser.add_argument("--runs", type=int, default=20, help="the number of runs")
     parser.add_argument("--seed", type=int, default=int(time.time()), help="the seed of the first run; each next one has the next seed")
     parser.add_argument("--only", default="", help="the names of changes and faults to choose from, for example `install,reboot`")
-    parser.add_argument("--shop", action="store_true", help="sequences of events on the shop, with three masters and the packages of either release")
-    parser.add_argument("--keep", action="store_true", help="with --shop: leave the lab running, and reuse the one that an earlier --keep has left in --dir")
     parser.add_argument("--masters", default="5,1,1,1,1", help="for each cluster, its largest number of masters: 1, 3 or 5")
     parser.add_argument("--fewest", type=int, choices=[1, 3], default=1, help="the smallest number of masters after a `resize`")
     parser.add_argument("--lean", action="store_true", help="for few processors: no Marathon or Mesos-DNS on further masters, fewer heartbeats of etcd")
     parser.add_argument("--unit", help="aim the faults at the steps of this unit, for example `zookeeper.service`")
-    parser.add_argument("--subnet", type=ipaddress.ip_network, help="the network of the lab, and the next ones for further clusters; by default free ones")
-    parser.add_argument("--tool", type=pathlib.Path, default=ROOT / "target/debug/calico-mesos-install")
-    parser.add_argument("--packages", type=pathlib.Path, help="the repository of release `lab`; it is built by default")
-    parser.add_argument("--dir", type=pathlib.Path, default=ROOT / "target/faults", help="the folder of the labs, packages and logs")
-    parser.add_argument("--results", type=pathlib.Path, help="a Markdown file whose table below `Faults` is replaced by the result")
     parser.add_argument("--load", type=float, default=math.inf, help="begin runs only while the machine's load is below this number")
     parser.add_argument("--resume", action="store_true", help="continue an earlier campaign: make only the runs that it lacks, and those with violations")
-    asked = parser.parse_args()
-    asked.dir.mkdir(parents=True, exist_ok=True)
+
+
+def run(asked):
     only, wanted, journal = asked.only.split(","), range(asked.seed, asked.seed + asked.runs), asked.dir / "runs.jsonl"
-    if asked.shop:
-        subnet = str(asked.subnet or free_subnets(1)[0])
-        shop = Shop(asked.tool, asked.dir.resolve() / "shop", subnet, packages(asked.tool, asked.dir, asked.packages), asked.keep)
-        return shop_campaign.campaign(shop, wanted, only, asked.results)
     if not asked.resume:
         journal.unlink(missing_ok=True)
     earlier = map(json.loads, journal.read_text().splitlines()) if journal.exists() else []
@@ -521,14 +501,11 @@ def main():
     for seed in wanted:
         if seed not in runs:
             seeds.put(seed)
-    repos = [packages(asked.tool, asked.dir, asked.packages)]
+    repos = [asked.packages]
     if "upgrade" in only or not any(change.__name__ in only for change in CHANGES):
         repos.append(newer_packages(asked.tool, asked.dir, repos[0]))
     masters = [int(count) for count in asked.masters.split(",")]
-    if first := asked.subnet:
-        subnets = [f"{first[0] + number * first.num_addresses}/{first.prefixlen}" for number in range(len(masters))]
-    else:
-        subnets = free_subnets(len(masters))
+    subnets = [asked.subnet, *(subnet for subnet in free_subnets(len(masters)) if subnet != asked.subnet)]
 
     def done(run):
         runs[run["seed"]] = run
@@ -565,7 +542,3 @@ def main():
             "faults": ", ".join(f"{kind} {count}" for kind, count in kinds.most_common()),
             "minutes": f"{(time.time() - begin) / 60:.0f}"})
     return 1 if bad or len(runs) < len(wanted) else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,21 +1,18 @@
-#!/usr/bin/env python3
-"""Does a week's routine work on a cluster, and lets client tasks judge it. Exits with 1 if a target is missed."""
+"""Does a week's routine work on a cluster, and lets client tasks judge it."""
 
 import argparse
 import contextlib
 import dataclasses
-import pathlib
 import shutil
 import signal
-import sys
 import time
 from collections.abc import Callable, Iterator
 
-from lab import ROOT, Violation, free_subnets, packages, set_result
-from site_dns import site_dns
+from lab import Violation, set_result
+from week.site_dns import site_dns
 from tuned import ETCD_TUNING, describe
-from week_cluster import BY_NAME, DEADLINE, WEB_SERVICES, Cluster, Request
-from week_events import Week
+from week.cluster import BY_NAME, DEADLINE, WEB_SERVICES, Cluster, Request
+from week.events import Week
 
 LOOKUP_SECONDS = 2
 # All clients send at the same tick, so requests that are this close may arrive in any order.
@@ -166,34 +163,21 @@ def results(week: Week, events: list[tuple[Event, Judge]]) -> Iterator[tuple[str
         since = end
 
 
-def arguments() -> argparse.Namespace:
+def add_arguments(parser: argparse.ArgumentParser) -> None:
     names = list(dict.fromkeys(event.__name__ for event, _ in EVENTS))
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--only", type=lambda text: text.split(","), default=names, help=f"some of these events: {', '.join(names)}")
-    parser.add_argument("--deployments", type=int, default=10, help="the number of versions in `deploy` and `deploy_docker_image`")
+    parser.add_argument("--only", nargs="+", choices=names, default=names, help="some of the events")
+    parser.add_argument("--deployments", type=int, choices=range(1, 101), default=10, metavar="N", help="the versions to deploy")
     parser.add_argument("--no-balancer", action="store_true", help="omit the host with marathon-lb")
-    parser.add_argument("--tool", type=pathlib.Path, default=ROOT / "target/debug/calico-mesos-install")
-    parser.add_argument("--packages", type=pathlib.Path, help="a repository with one release; by default release `lab` is built")
-    parser.add_argument("--subnet", help="the network of the lab; by default a free one")
-    parser.add_argument("--dir", type=pathlib.Path, default=ROOT / "target/week", help="the directory of the lab, the log and the journals")
-    parser.add_argument("--results", type=pathlib.Path, help="a Markdown file whose table below `An ordinary week` is replaced")
-    asked = parser.parse_args()
-    if unknown := [name for name in asked.only if name not in names]:
-        parser.error(f"unknown events: {', '.join(unknown)}; --help lists the known ones")
-    if asked.deployments < 1:
-        parser.error("--deployments must be at least 1")
+
+
+def run(asked: argparse.Namespace) -> int:
     if not shutil.which("dnsmasq"):
-        parser.error("dnsmasq is missing: install the package dnsmasq-base")
-    return asked
-
-
-def main() -> int:
-    asked = arguments()
+        raise SystemExit("dnsmasq is missing: install the package dnsmasq-base")
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    subnet, has_balancer = asked.subnet or free_subnets(1)[0], not asked.no_balancer
+    subnet, has_balancer = asked.subnet, not asked.no_balancer
     masters = 3 if "three_masters" in asked.only else 1
     agents = 3 if NEED_THIRD_AGENT.intersection(asked.only) else 2
-    cluster = Cluster(asked.tool, asked.dir, subnet, packages(asked.tool, asked.dir, asked.packages), masters, agents + has_balancer)
+    cluster = Cluster(asked.tool, asked.dir, subnet, asked.packages, masters, agents + has_balancer)
     rows, status = {}, 0
     with contextlib.ExitStack() as stack:
         stack.callback(cluster.lab, "down")
@@ -209,10 +193,3 @@ def main() -> int:
         setup = {"release": cluster.inventory["cluster"]["release"], "unlike the defaults": describe(ETCD_TUNING)}
         set_result(asked.results, "An ordinary week", rows | setup)
     return status
-
-
-if __name__ == "__main__":
-    try:
-        sys.exit(main())
-    except Violation as violation:
-        sys.exit(f"VIOLATION: {violation}")

@@ -5,8 +5,8 @@ import random
 import threading
 from collections.abc import Iterator
 
-from shop import Shop
-from shop_observer import Observer
+from shop.cluster import Shop
+from shop.observer import Observer
 
 
 class Outages:

@@ -2,14 +2,12 @@
 
 import collections
 import concurrent.futures
-import pathlib
 import re
 import shlex
 import subprocess
 import threading
 
-from hosts import Host
-from shell import Failed, call
+from lab import Lab, Violation
 
 STEP = re.compile(r"^## \d+\. ([^\n]*)\n(.*?)(?=^## \d+\. |\Z)", re.MULTILINE | re.DOTALL)
 CODE = re.compile(r"^(```+)sh\n(.*?)\n\1$", re.MULTILINE | re.DOTALL)
@@ -23,8 +21,9 @@ TIMEOUT = 600
 class Installation:
     """The hosts wait for each other where their pages say so. A needed role has a unit of the same name."""
 
-    def __init__(self, pages: dict[Host, str], rendered: pathlib.Path) -> None:
-        self.pages, self.rendered = pages, rendered
+    def __init__(self, lab: Lab, pages: dict[str, str]) -> None:
+        """The lab's directory must have the output of `render` as `rendered`."""
+        self.lab, self.pages = lab, pages
         self.healthy: collections.Counter[str] = collections.Counter()
         self.changed = threading.Condition()
 
@@ -32,10 +31,12 @@ class Installation:
         with concurrent.futures.ThreadPoolExecutor(len(self.pages)) as pool:
             list(pool.map(self.follow, self.pages))
 
-    def follow(self, host: Host) -> None:
+    def follow(self, host: str) -> None:
         """Follows a page in one shell. The copies share its connection."""
-        options = [*host.options, f"-oHostName={host.door}", "-oControlMaster=auto", f"-oControlPath={host.lab}/%n"]
-        command = ["timeout", str(TIMEOUT), "ssh", *options, host.name, "bash"]
+        keys = self.lab.folder / "lab"
+        options = ["-Fnone", f"-oIdentityFile={keys}/id_ed25519", f"-oUserKnownHostsFile={keys}/known_hosts", "-oUser=root",
+                   f"-oHostName={self.lab.address[host]}", "-oControlMaster=auto", f"-oControlPath={keys}/%n"]
+        command = ["timeout", str(TIMEOUT), "ssh", *options, host, "bash"]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as shell:
             execute(shell, "true")
             for heading, text in STEP.findall(self.pages[host]):
@@ -44,9 +45,9 @@ class Installation:
                     self.wait_for(needs[1], int(needs[2]))
                 elif code and heading.startswith("Copy the packages"):
                     for program, *words in map(shlex.split, code[2].splitlines()):
-                        call(program, *options, *words)
+                        subprocess.run([program, "-q", *options, *words], cwd=self.lab.folder, stdin=subprocess.DEVNULL, check=True)
                 elif code and (secret := SECRET.search(text)):
-                    content = shlex.quote((self.rendered / f"{host.name}{secret[1]}").read_text())
+                    content = shlex.quote((self.lab.folder / f"rendered/{host}{secret[1]}").read_text())
                     execute(shell, f"printf %s {content} | install -D -m 0600 /dev/stdin {secret[1]}\n{code[2]}")
                 elif code:
                     execute(shell, code[2])
@@ -57,7 +58,7 @@ class Installation:
     def wait_for(self, role: str, hosts: int) -> None:
         with self.changed:
             if not self.changed.wait_for(lambda: self.healthy[role] >= hosts, TIMEOUT):
-                raise Failed(f"{role} has not become healthy by hand")
+                raise Violation(f"{role} has not become healthy by hand")
 
 
 def execute(shell: subprocess.Popen[str], commands: str) -> None:
@@ -69,4 +70,4 @@ def execute(shell: subprocess.Popen[str], commands: str) -> None:
         if line.endswith("step done\n"):
             return
         said.append(line)
-    raise Failed(f"the shell ended in:\n{commands}\n{''.join(said)}")
+    raise Violation(f"the shell ended in:\n{commands}\n{''.join(said)}")

@@ -1,4 +1,4 @@
-"""The cluster of `bench/week`: its applications, and what its clients and masters report."""
+"""The cluster of the week: its applications, and what its clients and masters report."""
 
 import dataclasses
 import json

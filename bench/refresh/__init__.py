@@ -1,0 +1,1 @@
+"""`bench/events refresh`: the load of Mesos-DNS in a large cluster."""

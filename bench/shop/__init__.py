@@ -1,0 +1,1 @@
+"""`bench/events shop`: overlapping commands and faults on an application with databases."""

@@ -1,0 +1,1 @@
+"""`bench/events week`: routine work, as clients see it."""
