@@ -164,6 +164,16 @@ fn a_task_returns_without_a_command_wherever_its_save_or_load_is_stopped() {
 }
 
 #[test]
+fn a_volume_that_0_9_0_has_saved_is_loaded() {
+    let (mut model, task) = Databases::with_rows("earlier");
+    assert_eq!(
+        model.load(include_bytes!("../../../../cli/tests/stored/0.9.0/db.tar")).kind,
+        AppOutcome::Running
+    );
+    assert!(model.tasks[&task].rows.contains("orders"));
+}
+
+#[test]
 fn a_save_outlasts_an_election() {
     let (mut model, _) = Databases::with_rows("orders");
     model.elects_during_copy = true;

@@ -50,13 +50,18 @@ impl Directory {
 
 #[test]
 fn a_backup_of_format_1_opens_whole() {
-    let archive = stored();
-    let names: Vec<String> = archive.parts().map(|(part, _)| part.name()).collect();
-    assert_eq!(names, ["etcd", "mesos-master", "zookeeper"].map(|role| format!("{role}@master-1.tar.gz")));
-    let mut file = tar::Archive::new(fs_err::File::open(path("backups", "format-1.backup")).unwrap());
-    let written: serde_json::Value =
-        serde_json::from_reader(file.entries().unwrap().nth(3).unwrap().unwrap()).unwrap();
-    assert_eq!(serde_json::to_value(&archive.manifest).unwrap(), written);
+    for path in [path("backups", "format-1.backup"), path("0.9.0", "cluster.backup")] {
+        let archive = Archive::open(&path).unwrap();
+        let names: Vec<String> = archive.parts().map(|(part, _)| part.name()).collect();
+        assert_eq!(
+            names,
+            ["etcd", "mesos-master", "zookeeper"].map(|role| format!("{role}@master-1.tar.gz"))
+        );
+        let mut file = tar::Archive::new(fs_err::File::open(&path).unwrap());
+        let written: serde_json::Value =
+            serde_json::from_reader(file.entries().unwrap().nth(3).unwrap().unwrap()).unwrap();
+        assert_eq!(serde_json::to_value(&archive.manifest).unwrap(), written);
+    }
 }
 
 #[test]
