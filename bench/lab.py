@@ -240,10 +240,11 @@ def set_table(results: pathlib.Path, heading: str, table: str) -> None:
     """Replaces the table below a heading of a Markdown file, and the line with this program's command and this machine."""
     before, mark, rest = results.read_text().partition(f"## {heading}\n")
     section, following, others = rest.partition("\n## ")
-    text = "".join(line for line in section.splitlines(keepends=True) if not line.startswith(("|", "Measured by "))).rstrip()
+    text = "".join(line for line in section.splitlines(keepends=True) if not line.startswith(("|", "Version "))).rstrip()
     command = shlex.join([f"bench/{pathlib.Path(sys.argv[0]).name}", *sys.argv[1:]])
+    version = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]["package"]["version"]
     mark = mark or f"\n## {heading}\n"
-    results.write_text(f"{before}{mark}{text}\n\n{table}\nMeasured by `{command}` on {machine()}.\n{following}{others}")
+    results.write_text(f"{before}{mark}{text}\n\n{table}\nVersion {version}, measured by `{command}` on {machine()}.\n{following}{others}")
 
 
 def machine():

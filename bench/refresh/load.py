@@ -93,6 +93,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             body = self.server.state.replace(f'"{MARKER}"'.encode(), f'"{MARKER + len(self.server.request_times)}"'.encode())
             self.server.request_times.append(time.monotonic())
             time.sleep(self.server.cost)
+        elif self.path.startswith("/metrics/"):
+            body = json.dumps({"master/valid_status_updates": time.monotonic()}).encode()
         with contextlib.suppress(ConnectionError):
             self.send_response_only(200)
             self.end_headers()
