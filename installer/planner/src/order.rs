@@ -39,7 +39,7 @@ fn elected(written: &Cluster, hosts: &BTreeMap<&HostName, &Facts>) -> Vec<usize>
     let mut lists: Vec<Interned<String>> =
         installed().map(|(_, receipt)| receipt.order.clone()).filter(|order| !order.is_empty()).collect();
     if lists.is_empty() {
-        lists.extend(installed().filter_map(|(facts, _)| of_hosts_file(facts)).take(WITNESSES));
+        lists.extend(installed().filter_map(|(facts, _)| of_hosts_file(written, facts)).take(WITNESSES));
     }
     let mut votes: BTreeMap<&str, usize> = BTreeMap::new();
     lists.iter().for_each(|list| *votes.entry(list.as_str()).or_default() += 1);
@@ -50,10 +50,15 @@ fn elected(written: &Cluster, hosts: &BTreeMap<&HostName, &Facts>) -> Vec<usize>
     known.chain(0..written.hosts.len()).filter(|host| seen.insert(*host)).collect()
 }
 
-/// Receipts before 0.10.0 have no order, but the tool's lines in `/etc/hosts` follow it.
-fn of_hosts_file(facts: &Facts) -> Option<Interned<String>> {
+/// Receipts before 0.10.0 have no order, but the tool's lines in `/etc/hosts` follow it. Lines for the host itself can
+/// precede them.
+fn of_hosts_file(written: &Cluster, facts: &Facts) -> Option<Interned<String>> {
     let block = at(&facts.blocks, "/etc/hosts")?.joined();
-    let names = Vec::from_iter(block.lines().filter_map(|line| line.split(' ').nth(1)));
+    let mut seen = BTreeSet::new();
+    let names = block.lines().rev().filter_map(|line| line.split(' ').nth(1));
+    let mut names =
+        Vec::from_iter(names.filter(|name| written.places.contains_key(*name) && seen.insert(*name)));
+    names.reverse();
     (!names.is_empty()).then(|| names.join(" ").into())
 }
 

@@ -146,7 +146,11 @@ fn receipts_without_an_order_get_that_of_the_hosts_file() {
         let first = shuffled(layout, 104_729_303);
         let (hosts, installed) = install(&cluster(&first, "hosts"), &[]);
         for (name, _) in &first {
-            hosts.host(name).receipt.as_mut().unwrap().order = Default::default();
+            let mut host = hosts.host(name);
+            host.receipt.as_mut().unwrap().order = Default::default();
+            // As with a `host_reverse_name` that is the host's name.
+            let block = host.blocks.values_mut().next().unwrap();
+            *block = format!("10.0.0.{} {name}\n{}", &name[1..], block.joined()).as_str().into();
         }
         let reversed = cluster(&first.into_iter().rev().collect(), "hosts");
         assert_eq!(differences(&in_run(&reversed, &hosts, |_| true), &installed), [""; 0]);
