@@ -117,13 +117,11 @@ fn a_lost_table_returns(lab: &mut Lab) {
     run.assert_check("firewall", "agent-2", &["master-1:2380 is open to this host"]);
     run.assert_check("firewall", "agent-1", &["master-1:2181 is open to this host's users"]);
     signal("CONT");
-    for host in ["master-1", "agent-1"] {
-        lab.eventually_on(
-            host,
-            "the table",
-            "nft list chain inet calico-mesos-install output | grep local_users",
-        );
-    }
+    let is_restored = "nft list chain inet calico-mesos-install output | grep local_users";
+    lab.eventually_on("master-1", "the table", is_restored);
+    lab.eventually_on("agent-1", "the table", is_restored);
+    lab.on("agent-1", "nft flush chain inet calico-mesos-install output");
+    lab.eventually_on("agent-1", "the table after the same damage", is_restored);
 }
 
 fn no_user_reads_a_docker_tasks_environment(lab: &mut Lab) {
