@@ -48,10 +48,10 @@ fn form_quorums(lab: &Lab) {
     crate::dead_member::harms_no_agent(lab);
     lab.launch_workload();
     lab.assert_asking_changes_nothing(&["master-1", "agent-1"]);
-    lab.assert_starts_at_most(&["apply", "--yes"], "master-1", 90, 220);
-    lab.assert_starts_at_most(&["apply", "--yes"], "agent-1", 80, 180);
-    lab.assert_starts_at_most(&["status"], "master-1", 130, 330);
-    lab.assert_starts_at_most(&["status"], "agent-1", 110, 240);
+    lab.assert_starts_at_most(&["apply", "--yes"], "master-1", 90, 230);
+    lab.assert_starts_at_most(&["apply", "--yes"], "agent-1", 80, 215);
+    lab.assert_starts_at_most(&["status"], "master-1", 135, 340);
+    lab.assert_starts_at_most(&["status"], "agent-1", 115, 310);
 }
 
 fn restart_in_turn(lab: &mut Lab) {

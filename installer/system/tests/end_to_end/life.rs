@@ -22,6 +22,7 @@ const UNPACKAGED: &[&str] = &[
 ];
 
 const INSTALL: Step = ("first apply", |lab| drop(lab.apply().exit(0)));
+const DATABASE: Step = ("a database", |lab| volumes::launch(lab));
 const VERIFY: Step = ("verify", |lab| drop(lab.run("verify", &[]).exit(0)));
 
 #[test]
@@ -59,9 +60,22 @@ fn tasks_run_and_marathon_changes_its_role() {
 }
 
 #[test]
-fn volumes_keep_their_data() {
-    booted("life-volumes")
-        .take_steps(&[INSTALL, ("persistent volumes", volumes::data_outlasts_a_reboot_or_its_loss_is_named)]);
+fn volumes_outlast_reboots() {
+    booted("life-volumes").take_steps(&[INSTALL, DATABASE, ("reboots", volumes::data_outlasts_a_reboot)]);
+}
+
+#[test]
+fn volumes_are_lost_and_recovered() {
+    booted("life-losses").take_steps(&[
+        INSTALL,
+        DATABASE,
+        ("lost volumes", volumes::lost_data_is_named_and_recovered),
+    ]);
+}
+
+#[test]
+fn volumes_are_copied() {
+    booted("life-copies").take_steps(&[INSTALL, DATABASE, ("copies", volumes::data_is_copied)]);
 }
 
 #[test]

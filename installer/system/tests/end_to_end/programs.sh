@@ -1,7 +1,7 @@
 #!/bin/bash
 # usage: programs.sh NAMESPACE COMMAND…
 # Runs a command, and prints the programs that the SSH sessions of a lab host start meanwhile, one per line, and `(fork)`
-# for each process or thread.
+# for each process.
 # NAMESPACE is what `readlink /proc/self/ns/pid` prints on the host.
 set -euo pipefail
 sshd=''
@@ -21,4 +21,4 @@ cat <&3 >/dev/null &
 kill $tracer
 wait
 trap 'rm -r "$traces"' EXIT
-sed -n -e 's/^\(clone3\?\|v\?fork\)(.*/(fork)/p' -e 's|^execve("\([^"]*/\)\{0,1\}\([^"]*\)".*|\2|p' "$traces"/* | sort
+sed -n -e /CLONE_THREAD/d -e 's/^\(clone3\?\|v\?fork\)(.*/(fork)/p' -e 's|^execve("\([^"]*/\)\{0,1\}\([^"]*\)".*|\2|p' "$traces"/* | sort

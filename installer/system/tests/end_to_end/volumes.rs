@@ -36,13 +36,15 @@ fn store(instances: usize) -> Value {
         "mem": 32, "instances": instances, "constraints": [["hostname", "UNIQUE"]], "container": {"type": "MESOS", "volumes": [volume]}})
 }
 
-/// The cluster has two agents without tasks, and is left so.
-pub(crate) fn data_outlasts_a_reboot_or_its_loss_is_named(lab: &mut Lab) {
+/// Launches `/store` and `/plain` on both agents. Each of the next three steps needs them, and the last one removes them.
+pub(crate) fn launch(lab: &Lab) {
     let plain = json!({"id": "/plain", "cmd": "exec sleep 360003", "cpus": 0.1, "mem": 32, "instances": 2,
         "constraints": [["hostname", "UNIQUE"]]});
     lab.launch_file(&json!([store(2), plain])).exit(0);
-    let born = lab.on("agent-1", BORN);
+}
 
+pub(crate) fn data_outlasts_a_reboot(lab: &mut Lab) {
+    let born = lab.on("agent-1", BORN);
     a_loss_needs_an_option_of_its_own(lab);
     lab.disconnect("agent-1");
     let rebooted = lab.run("reboot", &["--yes", "--limit", "agent-1"]).exit(0);
@@ -56,9 +58,16 @@ pub(crate) fn data_outlasts_a_reboot_or_its_loss_is_named(lab: &mut Lab) {
     crate::killed_drain::is_undone(lab);
     assert_eq!(lab.on("agent-1", BORN), born);
     a_power_loss_keeps_the_agent_and_its_volume(lab, &born);
+}
+
+pub(crate) fn lost_data_is_named_and_recovered(lab: &mut Lab) {
+    let born = lab.on("agent-1", BORN);
     a_lost_task_keeps_its_volume(lab, &born);
     no_task_gets_an_orphaned_volume(lab, &born);
     a_removed_application_is_restored_with_its_data(lab);
+}
+
+pub(crate) fn data_is_copied(lab: &mut Lab) {
     an_interrupted_recovery_on_another_agent_is_finished(lab);
     lab.apps("remove", &["/plain", "--yes"]).exit(0);
     the_host_of_a_database_is_retired(lab);
@@ -257,7 +266,7 @@ fn an_interrupted_recovery_on_another_agent_is_finished(lab: &Lab) {
         app_line(&listed)["tasks"].as_array().unwrap().iter().find(|task| task["since"].is_null()).unwrap();
     let (from, to) = if orphan["host"] == "agent-1" { (0, "agent-2") } else { (1, "agent-1") };
     lab.apps("recover", &["/store", "--yes"]).exit(4);
-    lab.on(to, &format!("mv {RECOVERED} {RECOVERED}.kept && touch {RECOVERED}"));
+    lab.on(to, &format!("mkdir -p {RECOVERED} && mv {RECOVERED} {RECOVERED}.kept && touch {RECOVERED}"));
     lab.apps("recover", &["/store", "--from", orphan["id"].as_str().unwrap(), "--yes"]).exit(1);
     lab.run("status", &[]).exit(0).assert_check(
         "volumes-in-use",

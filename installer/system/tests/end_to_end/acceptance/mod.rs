@@ -31,10 +31,12 @@ const STEPS: &[Step] = &[
         lab.load_images();
         crate::operations::addresses::names_outlast_a_restart_of_the_agent_and_a_change_of_health(lab)
     }),
-    (
-        "volumes: a reboot, a power loss, a lost one",
-        crate::volumes::data_outlasts_a_reboot_or_its_loss_is_named,
-    ),
+    ("volumes: a reboot, a power loss, a lost one", |lab| {
+        crate::volumes::launch(lab);
+        crate::volumes::data_outlasts_a_reboot(lab);
+        crate::volumes::lost_data_is_named_and_recovered(lab);
+        crate::volumes::data_is_copied(lab);
+    }),
     ("policy: the guide, and a rule removed by hand", |lab| crate::policy::guides::policy(lab)),
     ("policy: the stars", |lab| crate::policy::guides::stars(lab)),
     ("policy: import, rollback, removal", |lab| crate::policy::life::import_to_removal(lab)),

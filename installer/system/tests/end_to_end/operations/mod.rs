@@ -14,16 +14,23 @@ use serde_json::Value;
 use crate::harness::{Lab, Run};
 
 #[test]
-fn a_cluster_is_supplied_patched_and_diagnosed() {
-    let mut lab = Lab::up("operations", 1, 1);
-    diagnosis::give_zookeeper_a_disk(&lab);
+fn tasks_keep_their_names_and_their_data() {
+    let lab = Lab::up("operations-tasks", 1, 1);
     lab.apply().exit(0);
     definitions::what_marathon_has_a_default_for_is_accepted(&lab);
     names::tasks_resolve_the_clusters_and_the_sites_names(&lab);
     names::outlast_an_election(&lab);
-    registry::calico_and_tasks_pull_with_ca_and_login(&mut lab);
+    lab.load_images();
     addresses::names_outlast_a_restart_of_the_agent_and_a_change_of_health(&lab);
     databases::wait_for_their_data(&lab);
+}
+
+#[test]
+fn a_cluster_is_supplied_patched_and_diagnosed() {
+    let mut lab = Lab::up("operations", 1, 1);
+    diagnosis::give_zookeeper_a_disk(&lab);
+    lab.apply().exit(0);
+    registry::calico_and_tasks_pull_with_ca_and_login(&mut lab);
     patching::an_upgrade_leaves_the_release_alone(&lab);
     diagnosis::a_full_disk_is_named(&lab);
     reboots::a_host_that_does_not_return_stops_the_run(&lab);
