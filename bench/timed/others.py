@@ -25,7 +25,9 @@ def install_and_time(timer: Timer) -> dict[str, float]:
     add_notes(timer)
     first = timer.run("ours apply $i --yes").seconds
     timer.run("ours verify $i")
-    return {FIRST: first} | {name: timer.median(script, ROUNDS).seconds for name, script in WORKLOADS.items()}
+    seconds = {FIRST: first} | {name: timer.median(script, ROUNDS).seconds for name, script in WORKLOADS.items()}
+    print(f"{timer.tool}:", ", ".join(f"{name} {took:.2f} s" for name, took in seconds.items()), file=sys.stderr)
+    return seconds
 
 
 def time_pyinfra(timer: Timer, lab: Lab) -> dict[str, float]:
